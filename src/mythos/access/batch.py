@@ -76,12 +76,15 @@ def decide_file(persons: Path, plan: Plan, hi: Instant, out: IO[bytes], *, worke
 
 
 def answer_lines(data: bytes, plan: Plan, hi: Instant, *, where: str, first: int = 1) -> tuple[int, bytes]:
-    """Decide complete lines, numbered from `first`. Return the number of persons and the output lines."""
+    """Decide complete lines, numbered from `first`. Return the number of persons and the output lines.
+
+    A person who is not verified beyond `hi`, the time of the decision, is decided as one without facts.
+    """
     # These are looked up once, because the loop runs for millions of lines.
     decide_facts = plan.decide_facts
     hi_micros = hi.micros
 
-    tails: dict[int, str] = {}
+    tails: dict[int, str] = {}  # each decision's JSON without the person's id, by the id() of the decision
     decisions: list[Decision] = []  # keeps them alive, so that no id() is reused
     output: list[str] = []
 
@@ -112,6 +115,7 @@ def _tail(decision: Decision) -> str:
 
 
 def _decide_serially(file: IO[bytes], plan: Plan, hi: Instant, where: str) -> Iterator[tuple[int, bytes]]:
+    """Yield each chunk's number of persons and output lines, without workers. Chunks end at line ends."""
     line_number = 1
     while data := file.read(CHUNK_SIZE):
         if not data.endswith(b"\n"):

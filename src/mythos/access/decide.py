@@ -120,9 +120,10 @@ class Plan:
         self._fact_bits = FactBits([directive.who for directive in self.in_force], entities)
         self._allows = tuple(_Allow(*self._fact_bits.memoised(allow.who), allow.cite) for allow in allows)
         self._refusals = tuple(self._compile(refusal, allows, model) for refusal in refusals)
-        self._decisions = Memo(self._evaluate)
-        self._shared_refusals: dict[tuple[str, ...], Decision] = {}
+        self._decisions = Memo(self._evaluate)  # by a person's encoded facts
+        self._shared_refusals: dict[tuple[str, ...], Decision] = {}  # by directive, reason and missing facts
 
+        # No stated fact counts until a person is verified, so a refusal asks only for the verification.
         without_facts = self._evaluate(self._fact_bits.encode(UNKNOWN))
         if not without_facts.allowed:
             without_facts = replace(without_facts, needs=("verified_until",))
@@ -130,7 +131,7 @@ class Plan:
         """The decision for everyone whose verification is missing or has expired."""
 
     def _compile(self, refusal: Directive, allows: list[Directive], model: Model) -> _Refusal:
-        """Compile a refusal, together with the allows that could lift it for this model."""
+        """Compile a refusal, together with the allows that could exempt a person from it for this model."""
         lifters = 0
         conditions = [refusal.who]
         for index, allow in enumerate(allows):
@@ -218,7 +219,11 @@ class Plan:
 def _in_force(
     directives: Directives, model: Model, act: str, lo: Instant, hi: Instant
 ) -> tuple[list[Directive], list[Directive]]:
-    """List the refusals and the allows that count for a model and an act in [lo, hi], the earliest first."""
+    """List the refusals and the allows that count for a model and an act, the earliest first.
+
+    A refusal counts if it is in force at any instant of [lo, hi], and an allow only if it is throughout. A
+    directive about one of the model's ancestors covers the model too.
+    """
     refusals: list[Directive] = []
     allows: list[Directive] = []
 
@@ -269,7 +274,10 @@ class Decider:
         self._plans: dict[tuple[str, str, int, int], Plan] = {}
 
     def plan(self, model: str, act: str, lo: Instant, hi: Instant) -> Plan:
-        """The plan for a model (after routing), an act and an interval."""
+        """Return the plan for a model (after routing), an act and the interval [lo, hi].
+
+        It is compiled once, and reused for every interval that begins and ends in the same periods.
+        """
         first_period = bisect_right(self.directives.boundaries, lo.micros)
         last_period = bisect_right(self.directives.boundaries, hi.micros)
         key = (model, act, first_period, last_period)

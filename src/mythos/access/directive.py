@@ -163,6 +163,10 @@ class _Form:
 
 
 def _who(value: Any, lists: Mapping[str, tuple[str, ...]], where: str) -> Who:
+    """Parse a `who` expression into a tree; raises `AccessError`.
+
+    `lists` are the directive's own lists of entity ids, of which `entity_in` names one.
+    """
     node: dict[str, Any] = _read(dict[str, Any], value, where)
     if len(node) != 1:
         _reject(

@@ -123,7 +123,10 @@ class Directives:
 
 
 def _check_references(directive: Directive, by_id: Mapping[str, Directive]) -> None:
-    """Reject references to unknown or foreign directives, and superseding a wider one without `narrows`."""
+    """Reject a `supersedes` or `lifts` that names an unknown directive, or one of another authority.
+
+    Superseding a directive that covers more models or acts would free them, so it needs `narrows: true`.
+    """
     for key, names in (("supersedes", directive.supersedes), ("lifts", directive.lifts)):
         for name in names:
             named = by_id.get(name)

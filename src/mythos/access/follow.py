@@ -117,7 +117,8 @@ class DirectiveSet:
     def apply(self, link: Link, trust: Trust) -> Step:
         """Verify a link and append it if it extends the chain.
 
-        A rightly signed link with an invalid directive is `applied` too, but as void and with a reason.
+        This set stays unchanged: the returned step has the outcome and the next set. A rightly signed link
+        with an invalid directive is `applied` too, but as void and with a reason.
 
         Args:
             link: the received link.

@@ -45,6 +45,8 @@ class Followed:
         held: the chain of directives.
         entries: the other entries, by log index.
         size: how many log entries the owner had read at the last update.
+        trusts: each trust root among the entries, with the log index from which it is in force.
+        lineage: the names and parents of models, according to the entries.
         refused: why links were refused, the newest last; they changed nothing.
     """
 

@@ -57,7 +57,10 @@ class Challenge:
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A lease that was granted: from `sent` for `seconds`, both on the hub's clock."""
+    """A lease that was granted: from `sent` for `seconds`, both on the hub's clock.
+
+    `received` is when the reply arrived, also on the hub's clock. `time` is the owner's clock in that reply.
+    """
 
     sent: float
     received: float
@@ -87,7 +90,10 @@ class HubLease:
     """Why the hub must not serve until an operator has checked it: the owner showed another history."""
 
     def ask(self, held: DirectiveSet, nonce: str, now: float) -> tuple[HubLease, Challenge]:
-        """A new challenge, sent at `now` (call it right before sending)."""
+        """Return the next state and a new challenge. Call it right before sending: a lease runs from `now`.
+
+        The state remembers the challenge until it is answered, or is no longer among the latest few.
+        """
         is_pending = any(nonce == earlier.nonce for earlier, _ in self.pending)
         if len(nonce) < _MIN_NONCE_LENGTH or is_pending:
             raise InputError(
@@ -99,7 +105,7 @@ class HubLease:
         return replace(self, pending=pending[-_MAX_PENDING:]), challenge
 
     def receive(self, reply: bytes, key: VerifyKey, held: DirectiveSet, now: float) -> tuple[HubLease, str]:
-        """Process the owner's reply.
+        """Verify the owner's reply, and take its lease if the owner has the same directives as `held`.
 
         Returns:
             The next state and the outcome: `granted`; `behind` (pull, then ask again); `stale` (replayed,
@@ -156,6 +162,7 @@ class HubLease:
 
 
 def _verify_reply(reply: bytes, key: VerifyKey) -> dict[str, Any]:
+    """Return the payload of a reply that the owner's `key` signed; raises `EvidenceError` for any other."""
     document = cast("dict[str, Any]", parse_canonical(reply, _REPLY_LIMIT))
     try:
         payload = decode64(document["payload"])
@@ -181,6 +188,8 @@ class HubView:
         self, challenge: Challenge, held: DirectiveSet, key: SigningKey, now: Instant, seconds: float
     ) -> tuple[HubView, bytes | None, str]:
         """Answer a challenge that arrived over the hub's authenticated channel.
+
+        The hub gets a lease of `seconds` only if it has exactly the directives in `held`, the owner's set.
 
         Returns:
             The next state, the signed reply (`None`: denied) and why: `granted`; `behind` (the reply says

@@ -69,7 +69,7 @@ def split_replica(name: str) -> tuple[str, int]:
 
 @dataclass(slots=True)
 class Hub:
-    """A hub's signing key, the expiry of each of its grants, and the statements it signed."""
+    """A hub's signing key, until when it can serve under each grant, and the statements it signed."""
 
     key: str
     grants: dict[Digest, Instant] = field(default_factory=dict[Digest, Instant])
@@ -172,6 +172,7 @@ class Ledger:
         return Lineage.of(identities, derivations)
 
     def _apply(self, entry: Entry, act: Any, trust: Trust) -> None:
+        """Record what a trusted entry says about directives, models or hubs. `act` is its predicate."""
         match act:
             case Directive():
                 self._add_directive(entry, act, trust)
@@ -203,9 +204,9 @@ class Ledger:
                 hub.grants[act.grant] = end
 
     def _add_from_hub(self, entry: Entry, act: DirectiveAcknowledgement | DecisionRoot) -> None:
-        """Keep a hub's acknowledgement or its roots by minute, or note a problem if its key did not sign.
+        """Keep a hub's acknowledgement or decision roots by minute; note a problem if another key signed.
 
-        A name that the ledger does not know yet belongs to its first signer, until a grant names its key.
+        A name that the ledger does not know yet belongs to its first signer, until a grant names a key.
         """
         hub = self.hubs.setdefault(act.hub, Hub(entry.signers[0]))
         if hub.key not in entry.signers:
@@ -216,7 +217,11 @@ class Ledger:
             hub.acknowledged.append(act)
 
     def _add_grant(self, leaf: Digest, act: Grant) -> None:
-        """Register each replica that a grant allows as a hub, with its current key and the grant's expiry."""
+        """Register each replica that a grant allows as a hub, with its current key and the grant's expiry.
+
+        If a name passes to another key, its acknowledgements are dropped. Its decision roots are dropped only
+        if it never had a grant, since no granted hub signed them then.
+        """
         # The hub's key may have been rotated since the request.
         key = VerifyKey.parse(act.request.hub.key).id
         for before, after in pairwise(trust for _, trust in self._trusts):

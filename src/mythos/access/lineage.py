@@ -65,10 +65,11 @@ def _is_digest(text: str) -> bool:
 
 
 def _lifted(model: Model, refused: frozenset[str], allowed: frozenset[str], results: dict[int, bool]) -> bool:
-    """Do the work of `Model.lifted`. `results` keeps an ancestor of several lines from being judged twice.
+    """Whether an allow for the models in `allowed` cancels, for `model`, a refusal of those in `refused`.
 
-    A model that `allowed` does not name needs all its refused parents lifted. If no parent is refused, the
-    refusal begins with this model, and an allow for any of its ancestors lifts it.
+    It does if it names the model by digest or by name. Otherwise it must cancel the refusal for each parent
+    that is refused. If no parent is, the refusal begins with this model, and an allow for any of its
+    ancestors cancels it. `results` keeps an ancestor of several lines from being judged twice.
     """
     if ANY_MODEL in allowed or not allowed.isdisjoint(model.bears):
         return True
@@ -153,6 +154,7 @@ class Lineage:
         return Model.named(name)
 
     def _build(self, digest: str, built: dict[str, Model | None]) -> Model:
+        """Build a digest's model with all its ancestors, which `built` caches. A cycle is an error."""
         if digest in built:
             model = built[digest]
             if model is None:

@@ -74,7 +74,7 @@ class Owners:
 
     @classmethod
     def of(cls, lines: Iterable[tuple[str, Line]]) -> Owners:
-        """Group rows by tenant and effective date, in date order."""
+        """Group rows by tenant and effective date, in date order, and find the owner from each date on."""
         by_tenant: defaultdict[str, dict[date, dict[Line, None]]] = defaultdict(dict)
         for tenant, line in lines:
             by_tenant[tenant].setdefault(line.since, {})[line] = None  # a repeated row counts once
@@ -100,7 +100,7 @@ class Owners:
         return self.owners[tenant][index - 1] if index else _UNKNOWN_OWNER
 
     def doubt(self, tenant: str, on: date, days: int) -> Doubt:
-        """Why the tenant needs review on a day, given that evidence is valid for `days` days."""
+        """Why the tenant needs review on a day; empty if it does not. Evidence is valid for `days` days."""
         lines = self.held(tenant, on)
         parents = {(plain(line.parent), line.country) for line in lines}
         are_identified = all(name and headquarters for name, headquarters in parents)
@@ -158,6 +158,7 @@ def read_owners(data: bytes, *, today: date, where: str = "owners") -> Owners:
 
 
 def _read_row(row: Mapping[str, str], at: str, today: date) -> tuple[str, Line]:
+    """Validate a row, which errors call `at`, and return its tenant and what it says of the ownership."""
     cells = {name: row.get(name, "").strip() for name in (*COLUMNS, _CONTROL)}
     if not cells["tenant"]:
         raise AccessError(f"{at} names no tenant", expected="the name of its API keys")

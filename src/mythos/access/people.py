@@ -140,7 +140,10 @@ def _path_upwards(start: str, lines: Mapping[str, Entity], chains: Mapping[str, 
 
 
 def _chain_of(entity: Entity, chains: Mapping[str, Chain]) -> Chain:
-    """Add an entity to the chain of its parent, which is in `chains` if the file has it."""
+    """Sum up where an entity and its ancestors are headquartered, and what is unknown about them.
+
+    The parent's summary is already in `chains`, unless the file has no line for the parent.
+    """
     if entity.parent is None:
         above = Chain(frozenset(), complete=False, missing=("parent",))
     elif entity.parent == NONE:

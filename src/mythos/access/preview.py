@@ -63,6 +63,7 @@ def lint(
 
 
 def _lint_countries(draft: Directive) -> Iterator[Finding]:
+    """Question a condition that names China but omits Hong Kong or Macao, which have their own codes."""
     for atom in draft.who.atoms():
         if atom.word not in _COUNTRY_CONDITIONS or "CN" not in atom.values:
             continue
@@ -92,6 +93,7 @@ def _lint_cite(draft: Directive) -> Iterator[Finding]:
 
 
 def _lint_lists(draft: Directive, entities: Entities, *, unmatched: bool) -> Iterator[Finding]:
+    """Report lists that are empty and, unless `unmatched` allows them, ids that are no known entity."""
     for name, ids in draft.lists.items():
         unknown = [entity for entity in ids if entity not in entities.lines]
         if unknown and not unmatched:
@@ -268,12 +270,16 @@ class _Table:
         self.act = act
         self._before = before
         self._after = after
+
+        # Only the first `named` persons whose decision changes are listed by id.
         self._names_left = named
         self._named: list[dict[str, str]] = []
+
+        # Each counter is keyed by a change of decision, such as `allow -> refused`, or by an unchanged one.
         self._persons: Counter[str] = Counter()
         self._sessions: Counter[str] = Counter()
-        self._countries: dict[str, Counter[str]] = {}
-        self._entities: dict[str, Counter[str]] = {}
+        self._by_citizenship: dict[str, Counter[str]] = {}
+        self._by_entity: dict[str, Counter[str]] = {}
 
     def count(self, person: Person, facts: Facts, at: Instant, sessions: int) -> None:
         """Count one person's change of decision: in total, by sessions, by each citizenship and by entity.
@@ -293,8 +299,8 @@ class _Table:
             self._named.append({"id": person.id, "change": change})
 
         for citizenship in _citizenships_of(facts):
-            self._countries.setdefault(citizenship, Counter())[change] += 1
-        self._entities.setdefault(facts.entity or "unknown", Counter())[change] += 1
+            self._by_citizenship.setdefault(citizenship, Counter())[change] += 1
+        self._by_entity.setdefault(facts.entity or "unknown", Counter())[change] += 1
 
     def to_dict(self) -> dict[str, Any]:
         """Counts by change: `refused` where nothing changes, `allow -> refused` where it does."""
@@ -304,8 +310,8 @@ class _Table:
             "act": self.act,
             "persons": dict(self._persons),
             "sessions": dict(self._sessions),
-            "countries": {code: dict(counts) for code, counts in sorted(self._countries.items())},
-            "entities": {entity: dict(counts) for entity, counts in sorted(self._entities.items())},
+            "countries": {code: dict(counts) for code, counts in sorted(self._by_citizenship.items())},
+            "entities": {entity: dict(counts) for entity, counts in sorted(self._by_entity.items())},
             **named,
         }
 

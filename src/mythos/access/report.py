@@ -167,6 +167,8 @@ def check_proof(ledger: Ledger, proof: bytes) -> dict[str, Any]:
         return next((root for root in roots if root.from_ == minute), None)
 
     record = open_proof(proof, root_of)
+
+    # One record need not be its whole minute, so the replay's problems with the roots are ignored.
     result = replay(ledger, [record])
     if not result["same"]:  # a record that names a set which the log never held is not replayed at all
         raise EvidenceError("the decision differs from its replay", found=str(result["different"])[:400])
@@ -179,6 +181,7 @@ def _heads(ledger: Ledger) -> dict[int, Digest]:
 
 
 def _decide_again(ledger: Ledger, record: Record) -> Decision:
+    """Decide on a record's facts again, by the directives and model names that the hub had at the time."""
     model = ledger.lineage_at(record.log_size).model(record.model)
     law = ledger.held.law.known_at(record.size - 1)
     plan = Plan(law, Entities.of(record.chain), model, record.act, record.lo, record.hi)

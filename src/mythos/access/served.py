@@ -282,7 +282,10 @@ class Judgement:
 
 
 def judge(site: Site, rule: Rule, tally: Tally, flags: Collection[Flag]) -> Judgement:
-    """Check a site and its usage against a rule.
+    """Check whether companies of the rule's listed countries get too much of a site's compute.
+
+    They do if together they get more TPP than the threshold, or if one of them is the main user. If the rule
+    is not in effect, or the site does not count use by API, nobody is refused and `serves` is false.
 
     Args:
         site: the site's configuration.
@@ -377,6 +380,7 @@ def _judge_together(site: Site, rule: Rule, tally: Tally, listed: Collection[Usa
 
 
 def _notices_on_size(site: Site, rule: Rule) -> list[Notice]:
+    """Tell, for information only, if a site with its linked sites is over or near the TPP threshold."""
     tpp = _total_tpp(site)
     size = f"{tpp:,} TPP with linked sites"
     threshold = f"the threshold of {rule.line:,} ({rule.cite})"

@@ -99,8 +99,10 @@ def _rows_below(
 ) -> Iterator[tuple[Row, str]]:
     """Yield the rows after the titles by column name. Titles that are repeated are skipped.
 
-    `titles` are the columns as the file spells them, and `header` has their names in Mythos.
+    `titles` are the columns as the file spells them, and `header` has their names in Mythos. A row with
+    values beyond the header is rejected. So is one with too few cells, unless `pad` lets them be empty.
     """
+    # A row may omit the cells of the untitled columns at the end.
     required_cells = max(number for number, name in enumerate(header, 1) if name)
     is_below_titles = False
 

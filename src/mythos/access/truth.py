@@ -53,15 +53,24 @@ class FactBits:
             person's bits are the union of the five.
     """
 
-    __slots__ = ("_bits", "_entities", "citizenships", "entity", "place", "protected", "residencies")
+    __slots__ = (
+        "_bit_of_condition",
+        "_entities",
+        "citizenships",
+        "entity",
+        "place",
+        "protected",
+        "residencies",
+    )
 
     def __init__(self, whos: Iterable[Who], entities: Entities) -> None:
         self._entities = entities
 
-        self._bits: dict[Who, int] = {}
+        # The lowest bits say which facts are unknown. Each distinct condition gets a bit above them.
+        self._bit_of_condition: dict[Who, int] = {}
         position = len(_NAMES)
         for atom in dict.fromkeys(atom for who in whos for atom in who.atoms()):
-            self._bits[atom] = 1 << position
+            self._bit_of_condition[atom] = 1 << position
             position += 1
             if atom.word == "headquartered_in":
                 position += 1  # for `_unknown_headquarters`
@@ -96,30 +105,37 @@ class FactBits:
                 return _joined(tuple(self.holds(part) for part in who.parts), decisive=word == "any_of")
             case "foreign_person_of":
                 # Its bit is set for the opposite: a citizen, permanent resident or protected person.
-                return _negated(_bit_test(self._bits[who], self._unknown_mask(who)))
+                return _negated(_bit_test(self._bit_of_condition[who], self._unknown_mask(who)))
             case _:
-                return _bit_test(self._bits[who], self._unknown_mask(who))
+                return _bit_test(self._bit_of_condition[who], self._unknown_mask(who))
 
     def memoised(self, who: Who) -> tuple[int, Memo[int, Truth]]:
         """The mask of the bits that `who` depends on, and its memoised value for those bits."""
         mask = 0
         for atom in who.atoms():
-            mask |= self._bits[atom] | self._unknown_mask(atom)
+            mask |= self._bit_of_condition[atom] | self._unknown_mask(atom)
         return mask, Memo(self.holds(who))
 
     def _unknown_mask(self, atom: Who) -> int:
         """The bits that make an atom unknown."""
         if atom.word == "headquartered_in":
-            return _unknown_headquarters(self._bits[atom])
+            return _unknown_headquarters(self._bit_of_condition[atom])
         return sum(_BIT[name] for name in FACTS_READ[atom.word])
 
     def _conditions(self, word: str) -> list[tuple[frozenset[str], int]]:
         """List the values and the bit of each condition of one kind."""
-        return [(frozenset(atom.values), bit) for atom, bit in self._bits.items() if atom.word == word]
+        return [
+            (frozenset(atom.values), bit) for atom, bit in self._bit_of_condition.items() if atom.word == word
+        ]
 
     def _list_encoder(
         self, name: str, conditions: list[tuple[frozenset[str], int]]
     ) -> Callable[[tuple[str, ...] | None], int]:
+        """Return a function that encodes the list of countries `name`, such as a person's citizenships.
+
+        It sets the bit of each condition that has one of those countries, or the bit for an unknown fact.
+        """
+
         def bits(codes: tuple[str, ...] | None) -> int:
             if codes is None:
                 return _BIT[name]
@@ -194,7 +210,11 @@ def _negated(part: Predicate) -> Predicate:
 
 
 def _joined(parts: tuple[Predicate, ...], *, decisive: bool) -> Predicate:
-    """`any_of` is settled by one true part, `all_of` by one false part."""
+    """Join predicates as `any_of` or `all_of`. One part that equals `decisive` settles the result.
+
+    `decisive` is true for `any_of` and false for `all_of`. Without such a part, an unknown one makes the
+    result unknown.
+    """
 
     def holds(bits: int) -> Truth:
         result: Truth = not decisive
