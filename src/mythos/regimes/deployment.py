@@ -110,10 +110,12 @@ class Deployment:
     def answers_to_strangers(self, country: str) -> Leg:
         """A leg to customers whom nobody described. The operator's facts can stop it, but never clear it."""
         facts = dict(self._site_facts)
-        if _names_headquarters(facts):  # the leg asks for the customers, which covers their owners
+        # The leg stays open until the customers are described, so it need not ask too whether they have
+        # refused to name their owners.
+        if _names_headquarters(facts):
             facts.setdefault("owner_refused", False)
 
-        return self._leg_of_answers(country, facts, (CUSTOMERS,))
+        return self._leg_of_answers(country, facts, unknown=(CUSTOMERS,))
 
     @cached_property
     def derived(self) -> Stated:

@@ -197,13 +197,14 @@ class _Traffic:
         began = min((statement.predicate.from_ for statement in statements), default=now)
         return max(now.since(began), 3600) / 86_400
 
-    def audited_limit(self, tolerable_bits: float, leaked_bits: int) -> int | None:
-        """Return the bytes that leak `tolerable_bits` at the rate so far; None without audited usage."""
+    def audited_limit(self, tolerable_bits_a_day: float, leaked_bits: int) -> int | None:
+        """Return the bytes a day that leak this much at the rate so far; None without audited usage."""
         if self._audited_hours.isdisjoint(self._bytes_by_hour):
             return None
 
         bytes_per_leaked_bit = self._bytes_by_hour.total() / max(leaked_bits, 1)
-        return int(tolerable_bits * max(bytes_per_leaked_bit, 1 / 8))  # a byte leaks eight bits at most
+        # A byte leaks eight bits at most.
+        return int(tolerable_bits_a_day * max(bytes_per_leaked_bit, 1 / 8))
 
     def busiest_day_bytes(self) -> int:
         bytes_by_day: Counter[int] = Counter()
