@@ -97,7 +97,7 @@ def test_the_advice_for_a_damaged_replica_lets_the_hub_start(home, tmp_path, siz
 
     shutil.rmtree(tmp_path / "moved")
     shutil.rmtree(home.path)
-    restore(tmp_path / "backups", home, accept_loss=True)
+    assert restore(tmp_path / "backups", home, accept_loss=True).may_lack_revocations
     assert revoked_at_start(home) == [False]
 
 

@@ -356,13 +356,11 @@ def test_a_front_lists_each_model_as_its_hub_answers_now(bare, monkeypatch, serv
     assert [report.hub["state"], *report.warning_codes] == ["serving", "fault"]
 
 
-@pytest.mark.parametrize(
-    ("has_history", "replica", "repeats"), [(True, None, 1), (True, "copy", 0), (False, None, 0)]
-)
-def test_revocations_are_repeated_only_after_a_restore_without_a_replica(bare, has_history, replica, repeats):
+@pytest.mark.parametrize(("may_lack", "repeats"), [(True, 1), (False, 0)])
+def test_revocations_are_repeated_only_after_a_restore_that_may_lack_some(bare, may_lack, repeats):
     (bare.home.path / "life.json").write_text("{}")
     bare.home.policy.touch()
-    result = Mock(original=None, has_history=has_history, replica=replica, backup=Mock(at="noon"))
+    result = Mock(original=None, may_lack_revocations=may_lack, backup=Mock(at="noon"))
 
     *steps, last = restored.left_to_do(bare.home, result)
 
