@@ -8,7 +8,6 @@ Here the parties share a temporary home, and their services run in threads. No e
 import sys
 import tempfile
 import threading
-import time
 from importlib.resources import files
 from pathlib import Path
 
@@ -32,9 +31,7 @@ trust.init(home, organisations={"approver-a": "Developer", "approver-b": "Minist
 log = log_service.log_service(owner, log_service.open_log(owner), [home.address("witness")])
 for name, app in {"witness": witness_service.witness(home, witness.name), "log": log}.items():
     threading.Thread(target=serve, args=(app, home.address(name)), daemon=True).start()
-while not (home.runtime / "log.sock").exists():
-    time.sleep(0.01)
-trust.publish(owner)
+trust.publish(owner)  # waits until the log listens
 
 model, folder = resolve(sys.argv[1] if len(sys.argv) > 1 else "smollm2", home.cache), home.path / "sealed"
 sealed = sealing.seal(owner, model, folder, name="my-model")

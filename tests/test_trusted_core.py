@@ -19,6 +19,7 @@ from tests.waiting import until, wait_until
 from mythos.evidence import Checkpoint, verifier
 from mythos.evidence.merkle import EMPTY_ROOT
 from mythos.evidence.predicates import Revocation
+from mythos.home.supervisor import answers
 from mythos.units import Instant
 
 ROOT = Path(__file__).parents[1]
@@ -93,10 +94,11 @@ def service(home, socket, *arguments):
         process.send_signal(signal.SIGUSR1)
         return next(line for line in process.stdout if line.startswith("modules:")).split()[1:]
 
-    line = [sys.executable, "-c", COMMAND, *arguments, f"--home={home.path}", f"--address=unix:{socket}"]
+    address = f"unix:{socket}"
+    line = [sys.executable, "-c", COMMAND, *arguments, f"--home={home.path}", f"--address={address}"]
     with subprocess.Popen(line, stdout=subprocess.PIPE, text=True) as process:
         try:
-            wait_until(lambda: socket.exists() or process.poll() is not None)
+            wait_until(lambda: answers(address) or process.poll() is not None)
             yield modules
         finally:
             process.kill()
