@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pyarrow as pa
 import pytest
+from tests.estate import free_port
 
 from mythos.data import ledger, shards
 from mythos.data.admit import Dataset, Document, admit, read_documents, read_records
@@ -55,14 +56,28 @@ def test_two_runs_have_one_digest_in_one_process_or_several(store, dataset, pack
     assert finish(store, dataset, pack, tokenizer, in_pool(1), "c", salt=b"another").digest != one.digest
 
 
+@pytest.fixture
+def patient_ray(local_ray, monkeypatch):
+    """Let Ray's nodes start without waiting for their dashboard agents, which get only 15 seconds."""
+    pytest.importorskip("ray.data", reason="extra missing: pip install 'mythos-hub[ray]'")
+    from tests.hub.ray_head import Node, without_dashboard
+
+    start_raylet = Node.start_raylet
+
+    def start(node, *arguments, **options):
+        without_dashboard(node)
+        start_raylet(node, *arguments, **options)
+
+    monkeypatch.setattr(Node, "start_raylet", start)
+
+
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")  # Ray warns of its own deprecated settings
 @pytest.mark.long
 def test_a_real_ray_cluster_gives_the_same_bytes_and_only_in_the_region(
-    store, dataset, pack, tokenizer, monkeypatch, local_ray
+    store, dataset, pack, tokenizer, monkeypatch, patient_ray
 ):
-    ray = pytest.importorskip("ray", reason="extra missing: pip install 'mythos-hub[ray]'")
-    pytest.importorskip("ray.data", reason="extra missing: pip install 'mythos-hub[ray]'")
+    import ray.data
     from ray.cluster_utils import Cluster
 
     from mythos.data.ray import in_ray
@@ -71,9 +86,9 @@ def test_a_real_ray_cluster_gives_the_same_bytes_and_only_in_the_region(
     with pytest.raises(DataError, match="not connected"):
         in_ray("JP")
     head = {"num_cpus": 1, "resources": {"region:JP": 10}, "include_dashboard": False}
-    cluster = Cluster(initialize_head=True, head_node_args=head)
+    cluster = Cluster(initialize_head=True, head_node_args=head | {"runtime_env_agent_port": free_port()})
     try:
-        cluster.add_node(num_cpus=4, resources={"region:SG": 10})
+        cluster.add_node(num_cpus=4, resources={"region:SG": 10}, runtime_env_agent_port=free_port())
         ray.init(address=cluster.address, log_to_driver=False)
         with pytest.raises(DataError, match="cluster has no node in DE") as error:
             in_ray("DE")
