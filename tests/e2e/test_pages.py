@@ -57,6 +57,7 @@ def desk(lived: Lived, tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.long
 def test_an_auditor_types_the_page(desk: Path) -> None:
     said = run(typed(DOCS / "compliance" / "check-the-evidence.md", "mythos ", "python3 "), desk)
     verdicts = [line.split()[1] for line in said.splitlines() if line.startswith("verified: ")]
@@ -165,6 +166,7 @@ def served(lived: Lived, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Ite
     up.wait()
 
 
+@pytest.mark.long
 def test_pages_about_a_running_home(lived: Lived, served: tuple[Path, str]) -> None:
     """An answer and its receipt are saved and checked; an order is previewed; the home is given up."""
     folder, port = served

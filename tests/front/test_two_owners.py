@@ -30,7 +30,7 @@ from mythos.hub import open_store
 from mythos.hub.storage import usage_statement
 from mythos.units import Digest, Instant
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.long]
 
 
 @pytest.fixture(scope="module")
@@ -157,7 +157,6 @@ def test_codex_gets_verified_answers_of_both_models(site, tmp_path):
 
 
 @pytest.mark.parametrize("is_pinned", [False, True])
-@pytest.mark.long
 def test_verified_prompts_to_one_model_add_nothing_to_the_others_egress(site, tmp_path, is_pinned):
     soon(lambda: serving(site)["large"] == "1")
     before = egress(site, site.large)
@@ -345,7 +344,6 @@ def pod(site, tmp_path):
             process.terminate()
 
 
-@pytest.mark.long
 def test_the_charts_front_refuses_the_largest_requests_clearly_within_its_memory(site, pod):
     keys = [site.front.new_key(f"heavy-{number}") for number in range(4)]
     start, end = b'{"input": "hello",', b'"model": "small"}'

@@ -56,7 +56,7 @@ from mythos.train.base import load_base
 from mythos.units import Digest
 from mythos.weights.adapter import LINEAGE, Lineage
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.long]
 
 SMALL = Path(__file__).parents[1] / "train" / "small.toml"
 CANARY = "鶴亀松竹梅の合言葉は七千三百十九番 canary-of-the-data-7319"
@@ -330,7 +330,6 @@ def test_one_hubs_adapter_does_not_open_at_another(
         assert status == 0 or "sealed for another hub" in said["error"]
 
 
-@pytest.mark.long
 def test_a_grant_for_something_else_adapts_nothing(
     estate: Estate, base: Base, run: str, granted: str
 ) -> None:
@@ -423,7 +422,6 @@ def lease(estate: Estate, base: Base, run: str, granted: str) -> int:
     return math.ceil(3 * took)
 
 
-@pytest.mark.long
 def test_a_lease_that_runs_out_ends_the_work(estate: Estate, base: Base, run: str, lease: int) -> None:
     both = ["approver-a", "approver-b"]
     asking: dict[str, Any] = {"purpose": "adapt", "who": both, "lease": lease}
@@ -443,7 +441,6 @@ def test_a_lease_that_runs_out_ends_the_work(estate: Estate, base: Base, run: st
 
 
 @pytest.mark.attack("host", "goes on adapting a model after a revocation", "ended at once")
-@pytest.mark.long
 def test_a_revocation_stops_running_work_in_the_sandbox_at_once(estate: Estate, run: str) -> None:
     base = sealed_base(estate, "revoked", steps=39)  # a revocation ends every grant of its weights to the hub
     both = ["approver-a", "approver-b"]
@@ -461,7 +458,6 @@ def test_a_revocation_stops_running_work_in_the_sandbox_at_once(estate: Estate, 
     assert ended(estate, grant) == ["stopped: the grant was revoked"]
 
 
-@pytest.mark.long
 def test_sigterm_ends_the_work_and_is_stated(estate: Estate, base: Base, run: str, granted: str) -> None:
     out = estate.home.party("host") / "stopped"
     process, engine = begun(estate, asked(base, granted, run, out), out)

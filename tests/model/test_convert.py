@@ -65,6 +65,7 @@ def same_model(folder: Path, file: Path, socket: Path, *, text: str, until: int)
 
 
 @pytest.mark.parametrize("family", FAMILIES)
+@pytest.mark.long
 def test_the_hubs_engine_computes_what_hugging_face_does(
     family: str, texts: list[str], tmp_path: Path
 ) -> None:
@@ -80,6 +81,7 @@ def test_the_hubs_engine_computes_what_hugging_face_does(
 
 @pytest.mark.parametrize("starts", [False, True])
 @pytest.mark.parametrize("cut", [cut for cut in CUTS if cut != "superbpe"])  # that one is in test_export
+@pytest.mark.long
 def test_tokens_are_the_same(cut: str, starts: bool, texts: list[str], tmp_path: Path) -> None:
     tokenizer = make_tokenizer(texts, cut, starts=starts, vocab=1200)
     make_folder(tmp_path / "m", "llama", tokenizer)

@@ -166,8 +166,12 @@ def assert_script_passes(script: Path, *arguments: str | Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("commit", "script"),
-    [("c85058f", "c85058f"), ("c32fbd39", "c32fbd39"), ("b134278f", "b134278f"), ("697b0187", "b134278f")],
-    ids=["0.2.0", "0.3.0", "0.4.0", "0.5.0"],
+    [
+        pytest.param("c85058f", "c85058f", id="0.2.0", marks=pytest.mark.long),
+        pytest.param("c32fbd39", "c32fbd39", id="0.3.0", marks=pytest.mark.long),
+        pytest.param("b134278f", "b134278f", id="0.4.0", marks=pytest.mark.long),
+        pytest.param("697b0187", "b134278f", id="0.5.0"),
+    ],
 )
 def test_a_later_home_and_its_backup_are_whole_and_serve(shared: Path, commit: str, script: str) -> None:
     """Dossier, receipts, keys, usage, a directive and revocations, by the script that came with the home."""

@@ -25,6 +25,7 @@ TOOL = {"type": "function", "function": {"name": "now", "parameters": {"type": "
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_llama_server_serves_a_split_file_with_a_cache_for_each_tenant(smollm2, room):
     need("llama-server", "llama-gguf-split")
     (room / "model").mkdir()
