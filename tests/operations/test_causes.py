@@ -26,6 +26,7 @@ from mythos.home.replica_disk import ReplicaDisk
 from mythos.home.self_check import checking_itself
 from mythos.home.services import ServiceStart, running_service
 from mythos.home.settings import TABLE
+from mythos.hub.storage.store import open_store
 from mythos.operations.serve.config import hub_settings
 from mythos.operations.serve.needed_files import files_in_use
 from mythos.operations.witness_service import watched_clock
@@ -125,6 +126,28 @@ def test_a_disk_that_takes_no_writes_is_named_and_lets_the_unit_start_again(
     error = parties.attempt("developer", "log serve").exception
     assert (error.exit_status, advice in error.advice) == (3, True)
     assert advice in parties.warnings("developer")[code]
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("as_root")
+@pytest.mark.parametrize("service", ["log", "hub"])
+def test_a_database_that_a_really_full_disk_keeps_closed_is_blamed_on_the_disk(parties, service):
+    """SQLite calls this an I/O error, and fails even to read, because it cannot make its shared memory."""
+    machine, line = SERVICES[service]
+    hub = parties.machines.home("hub").party("host")
+    with open_store(hub, exclusive=True):
+        record_start(hub, sealed="sealed")
+
+    home = Path(machine).absolute()
+    shutil.copytree(home, "copy")
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", home], check=True)
+    parties.machines.stack.callback(subprocess.run, ["umount", "--lazy", home], check=True)
+    shutil.copytree("copy", home, dirs_exist_ok=True)
+    (home / "filler").write_bytes(bytes(shutil.disk_usage(home).free))
+
+    error = parties.attempt(machine, line).exception
+    assert (error.exit_status, error.code) == (3, "disk_full")
+    assert "Free space" in parties.warnings(machine)["disk_low"]
 
 
 def test_a_wrong_pin_stays_final_on_a_full_disk(parties, monkeypatch):

@@ -16,6 +16,7 @@ import errno
 import fcntl
 import os
 import shutil
+import sqlite3
 import tempfile
 import threading
 from collections.abc import Callable, Generator
@@ -145,18 +146,23 @@ def require_home(home: HomePaths) -> None:
         )
 
 
+def disk_cause(home: HomePaths, error: Exception) -> MachineError | None:
+    """Return the failure of the home's disk, if that can explain an error."""
+    if isinstance(error, MythosError):
+        is_about_a_file = error.code == "home" or isinstance(error.__cause__, sqlite3.OperationalError)
+        if not is_about_a_file:
+            return None  # It stays final. A token, for example, locks itself if a wrong PIN is tried again.
+
+    return disk_error(home.path, "the data directory")
+
+
 @contextlib.contextmanager
 def _blaming_the_disk(home: HomePaths) -> Generator[None]:
     """Replace the many errors with which a folder or a database reports a disk that takes no writes."""
     try:
         yield
     except Exception as error:
-        # Any other refusal stays final. A token, for example, locks itself if a wrong PIN is tried again.
-        is_about_a_file = isinstance(error, HomeError) and error.code == "home"
-        if isinstance(error, MythosError) and not is_about_a_file:
-            raise
-
-        if cause := disk_error(home.path, "the data directory"):
+        if cause := disk_cause(home, error):
             raise cause from error
         raise
 

@@ -31,7 +31,7 @@ from mythos.home.last_backup import LAST_BACKUP, OVERDUE_SECONDS, last_backup
 from mythos.home.layout import Home
 from mythos.home.party import Party, follower
 from mythos.home.peers import Peers, find_peers
-from mythos.home.self_check import disk_error
+from mythos.home.self_check import disk_cause
 from mythos.home.services import ServiceStart, last_starts
 from mythos.home.settings import HomeSettings, read_settings
 from mythos.operations.status import audits, causes, duties, identity, own_rules, services
@@ -53,8 +53,8 @@ def status(home: Home, party: str = "host", hub: str | None = None) -> Status:
     folder = home.path / party / "hubs" / hub if hub else home.path / party
     try:
         return _examine(home, folder, party, hub)
-    except (HomeError, OSError):
-        if disk_error(home.path, "the data directory") is None:
+    except Exception as error:
+        if disk_cause(home, error) is None:
             raise
 
     report = Status(str(home.path), services.running(home, last_starts(home), folder), _disk(home))
