@@ -470,3 +470,13 @@ def test_only_the_cosignatures_dated_after_a_time_are_forgotten(folder):
 
         assert log.store.forget_cosignatures(100) == 1
         assert [row[:2] for row in log.store.cosigned()] == [(1, "fast"), (2, "right")]
+
+
+def test_closing_a_log_again_does_not_free_the_lock_of_its_successor(folder):
+    first = _open(folder)
+    first.close()
+
+    with closing(_open(folder)):
+        first.close()
+        with pytest.raises(LogLockedError):
+            _open(folder)

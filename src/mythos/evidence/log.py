@@ -169,7 +169,7 @@ class Log:
         self.policy = policy
         self._store = store
         self._quota = quota
-        self._lock = lock
+        self._lock: int | None = lock
         self._stopped = ""
         self.committed: Callable[[], None] = lambda: None
         self._commit = threading.Lock()
@@ -238,7 +238,10 @@ class Log:
         with self._commit:
             self._stopped = self._stopped or "the log is closed"
             self._store.close()
-            os.close(self._lock)
+
+            if self._lock is not None:  # Its number can belong to another file once it is closed.
+                os.close(self._lock)
+                self._lock = None
 
     @property
     def size(self) -> int:
