@@ -66,7 +66,8 @@ def _lines(document: dict[str, Any]) -> str:
     lines = [document["weights"]]
     for language, row in document["bits_per_byte"].items():
         low, high = row["interval"]
-        line = f"{language}: {row['value']} bits per byte ({low} to {high}), {row['pages']} pages"
+        pages = "1 page" if row["pages"] == 1 else f"{row['pages']} pages"
+        line = f"{language}: {row['value']} bits per byte ({low} to {high}), {pages}"
         if "ratio" in row:
             low, high = row["ratio_interval"]
             line += f"; {row['ratio']} of the other's {row['against']} ({low} to {high})"
