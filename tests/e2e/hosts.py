@@ -64,6 +64,7 @@ class Shell:
                 return int(ended[1]), printed[: ended.start()]
             if printed.count("[y/N]") > answered:
                 answered += os.write(self._keyboard, b"y\n") > 0
+            assert self._shell.poll() is None, self._report(command, printed)
             assert time.monotonic() < deadline, self._report(command, printed)
             time.sleep(0.05)
 

@@ -28,11 +28,15 @@ from tests.e2e.test_pilot import (
 )
 from tests.e2e.test_pilot import PAGE as PILOT
 from tests.manual import ROOT, commands, shown_file
+from tests.release.party import build
 from tests.searching import contents
+
+from mythos import __version__
 
 pytestmark = pytest.mark.long
 
 PAGE = ROOT / "docs" / "operator" / "from-pilot-to-production.md"
+UPGRADE = PAGE.with_name("back-up-restore-upgrade.md")
 PATIENCE = 600
 
 
@@ -183,10 +187,44 @@ def agree_and_serve(deployment):
     check_answer(deployment.pilot("6."))
 
 
+def build_next_release(folder):
+    """Build this checkout under a higher version, and return the release's folder."""
+    source = folder / "source"
+    shutil.copytree(
+        ROOT, source, ignore=shutil.ignore_patterns(".*", "__pycache__", "tests", "build", "dist")
+    )
+
+    package = source / "src/mythos/__init__.py"
+    package.write_text(package.read_text().replace(__version__, "99.0.0"))
+
+    build.build_release(source, folder / "dist")
+    return folder / "dist"
+
+
+def upgrade(deployment, release):
+    """Only the ministry runs from a wheel, so the others type every command but the installation."""
+    shutil.copytree(release, deployment.machines["ministry"].disk / "home/admin/dist", dirs_exist_ok=True)
+
+    for machine in MACHINES:
+        for command in commands(UPGRADE, "Upgrade"):
+            if "pip install" not in command.text:
+                deployment.type(machine, command.text, command.user)
+            elif machine == "ministry":
+                deployment.type(machine, command.text.replace("mythos-hub", "mythos-party"), command.user)
+                assert "service_outdated" in deployment.status(machine)["warningCodes"]
+
+    assert "99.0.0" in deployment.type("ministry", "mythos --version")
+    assert deployment.ask() == 200
+    deployment.wait_until_well()
+
+
+@pytest.mark.page("operator/back-up-restore-upgrade.md", "Upgrade")
 @pytest.mark.page(
     "start/pilot.md", "Install", "1.", "2.", "3.", "4.", "5.", "6.", "7.", "Serve again", "Stop"
 )
-def test_the_pilot_runs_as_printed(dist, smollm2):
+def test_the_pilot_and_an_upgrade_run_as_printed(dist, smollm2, tmp_path):
+    next_release = build_next_release(tmp_path)
+
     with booted_with(dist) as deployment:
         serve_as_in_the_pilot(deployment, smollm2)
         assert "the recipe works" in deployment.pilot("1.")
@@ -200,6 +238,8 @@ def test_the_pilot_runs_as_printed(dist, smollm2):
         repeated = deployment.type("ministry", "mythos units --set-up", "root")
         assert "kept /etc/mythos/release.conf" in repeated
         assert "made" not in repeated
+
+        upgrade(deployment, next_release)
 
         assert "verified: dossier" in deployment.pilot("7.")
         assert "the pilot is over" in (deployment.folder("ministry") / "dossier/dossier.html").read_text()

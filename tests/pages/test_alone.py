@@ -126,7 +126,6 @@ def test_a_home_is_backed_up_and_restored(reader):
     reader.follow(until="mv ")
     answer = reader.ask()
     reader.receipt(answer)
-    reader.type("sleep 3")  # the replica may lack the last second
     reader.stop("up")
 
     reader.follow()

@@ -11,10 +11,6 @@ UNTYPED = {
     "../README.md": {"make ": _INSTALLS},
     "index.md": {"make up": _INSTALLS},
     "compliance/audit-a-stock-engine.md": {EVERY_COMMAND: _GPUS},
-    "operator/back-up-restore-upgrade.md": dict.fromkeys(
-        ["systemctl", "pip install", "mythos units", "mythos status"],
-        "An upgrade needs root and a second release.",
-    ),
     "operator/confidential-pod.md": {EVERY_COMMAND: _CONFIDENTIAL},
     "operator/kubernetes.md": {"kubectl scale": "It needs a cluster, whose test keeps three replicas."},
     "operator/operate-a-hub.md": {"docker build": "It needs Docker. The cluster's test builds with Buildah."},
