@@ -590,13 +590,8 @@ def test_nothing_is_approved_past_a_determination_that_was_not_shown(witnessed, 
         assert estate.network.log.size == size
 
 
-@pytest.mark.parametrize(
-    "part",
-    [
-        pytest.param(0, marks=pytest.mark.slow),
-        *(pytest.param(n, marks=pytest.mark.soak) for n in range(1, 10)),
-    ],
-)
+@pytest.mark.soak
+@pytest.mark.parametrize("part", range(10))
 def test_the_invariants_hold_in_two_thousand_sequences(part):
     """Each part has its own seed, so `--numprocesses 2` halves the time."""
     with stage() as made:
