@@ -21,8 +21,6 @@ The check of replicas refuses a request without an opening, with the same code:
   - "custody/approval.py _check_limits: or not request.max_opens"
 With the right signer, `verify` either returns that signer or raises. The call is the check, and vectors with forged signatures test it:
   - "custody/release.py require_from_hub: if envelope.verify([hub_key]) != (hub_key.id,)"
-Splitting the key refuses the same organisations, and nothing has left the process by then:
-  - "custody/inside.py seal_inside: call check_holders(organisations, root)"
 The paths must equal the names in the weights' manifest, which were checked when that was read:
   - "custody/sealed.py _parse_file: call check_names([path])"
 The next check asks the policy about the same witnesses again, and refuses with the same code:
