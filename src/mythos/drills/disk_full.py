@@ -16,6 +16,9 @@ from mythos.operations.deployment import APPROVERS
 from mythos.units import Instant
 
 LEASE: Final = 3
+SPARE_LEASE: Final = 60
+"""A lease counts from its request, and the refused request must outlast the running engine's lease."""
+
 DISK: Final = 4 << 20
 
 
@@ -28,6 +31,7 @@ def rehearse(deployment: DrillDeployment, report: Report) -> None:
 
 def _rehearse(deployment: DrillDeployment, report: Report) -> None:
     set_up_deployment(deployment)
+    spare = deployment.granted(SPARE_LEASE)
     grant = deployment.granted(LEASE)
     running = deployment.open(grant)
     deployment.append(*(deployment.usage() for _ in range(50)))
@@ -49,7 +53,7 @@ def _rehearse(deployment: DrillDeployment, report: Report) -> None:
         found=f"until {running.until}, statement: {append_code}",
     )
     engine = deployment.launch()
-    request = deployment.release_request(grant, engine)
+    request = deployment.release_request(spare, engine)
     answers = [deployment.ask(name, "/v1/release", request) for name in APPROVERS]
     statuses = [answer.status for answer in answers]
     report.promise(
@@ -74,7 +78,7 @@ def _rehearse(deployment: DrillDeployment, report: Report) -> None:
     report.event("returned", "space was freed; nothing was restarted")
     appended = deployment.append(leased)
     answers = [deployment.ask(name, "/v1/release", request) for name in APPROVERS]
-    reopened = deployment.opened(engine, grant, request, answers)
+    reopened = deployment.opened(engine, spare, request, answers)
     report.promise(
         "the log resumes at the next index, and the refused release succeeds with the same request",
         kept=appended.index == size
