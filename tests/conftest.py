@@ -91,13 +91,6 @@ def vectors() -> Path:
     pytest.skip("outside vectors missing: run `make vectors` to download them")
 
 
-@pytest.fixture
-def as_root() -> None:
-    """Skips unless the tests run as root."""
-    if os.geteuid():
-        pytest.skip("hardware missing: root")
-
-
 @pytest.fixture(scope="session")
 def everything() -> bool:
     """Whether this is `make test-all`, which spares nothing."""

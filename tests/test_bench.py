@@ -23,6 +23,7 @@ from tests.engines.cell.cells import need, stand_in
 from tests.engines.cell.conftest import public, room  # noqa: F401 (fixtures)
 from tests.estate import free_port
 from tests.manual import PAGES
+from tests.tiers import need_root
 from tests.watch.models import write_model
 
 from mythos.cli import cli
@@ -714,7 +715,8 @@ def test_published_figures_are_computed(program, shared):
 
 @runs("loading.py")
 def test_parallel_loaders_are_measured(program):
-    if os.geteuid() or not Path("/dev/fuse").exists():
-        pytest.skip("hardware missing: root and /dev/fuse")
+    need_root("to mount with FUSE")
+    if not Path("/dev/fuse").exists():
+        pytest.skip("hardware missing: /dev/fuse")
     printed = program.run("--mebibytes", 16, "--rounds", 1, "--threads", 2, "--readers", 1, 8)
     assert "ranges, 8 readers: decrypted 1.0" in printed

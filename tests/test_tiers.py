@@ -15,6 +15,7 @@ def pytest_configure(config):
 TESTS = """
 import subprocess
 import pytest
+from tests.tiers import need_root
 
 @pytest.fixture(scope="module")
 def server():
@@ -29,12 +30,18 @@ def test_by_itself(): subprocess.run(["true"])
 
 def test_heavy(): pytest.skip("extra missing: torch")
 
+@pytest.mark.slow
+def test_root(): need_root("to mount")
+
+@pytest.mark.long
+def test_marked_root(): need_root("to mount")
+
 def test_quick(): pass
 """
 
 
 @pytest.mark.slow
-def test_an_unmarked_test_with_a_process_or_a_heavy_extra_fails(root, tmp_path):
+def test_a_test_that_needs_more_than_its_tier_has_fails(root, tmp_path):
     (tmp_path / "conftest.py").write_text(CONFTEST)
     (tmp_path / "test_sample.py").write_text(TESTS)
 
@@ -43,5 +50,6 @@ def test_an_unmarked_test_with_a_process_or_a_heavy_extra_fails(root, tmp_path):
         [sys.executable, "-m", "pytest"], cwd=tmp_path, env=environment, capture_output=True, text=True
     )
 
-    assert re.findall(r"FAILED \S+::test_(\w+)", done.stdout) == ["through_a_fixture", "by_itself", "heavy"]
+    failed = re.findall(r"FAILED \S+::test_(\w+)", done.stdout)
+    assert failed == ["through_a_fixture", "by_itself", "heavy", "root"]
     assert "mark it with @pytest.mark.slow" in done.stdout

@@ -1,6 +1,7 @@
-"""Holds each test to its tier: one without a marker starts no process, and needs only what `make test` installs."""
+"""Holds each test to its tier: only a marked one starts processes or needs a heavy extra, and only a long one root."""
 
 import ctypes.util
+import os
 import platform
 import sys
 import traceback
@@ -11,6 +12,7 @@ import pytest
 TIERS = ("soak", "long", "slow", "main_job")
 """The markers that let a test start processes. If a test has several, the first of these counts."""
 
+_ROOT_EVENT = "tests.need_root"
 _PROCESS_EVENTS = {"subprocess.Popen", "os.fork", "os.forkpty", "os.posix_spawn", "os.system"}
 _LOOKUPS = {ctypes.util.__file__, platform.__file__, "<frozen importlib._bootstrap>"}
 """These ask a program about the machine, once, in whichever test first imports or calls a library."""
@@ -20,10 +22,18 @@ def tier_of(item):
     return next((tier for tier in TIERS if item.get_closest_marker(tier)), "quick")
 
 
+def need_root(purpose):
+    """Skip the running test unless it runs as root, and fail it unless its tier allows root."""
+    sys.audit(_ROOT_EVENT)
+    if os.geteuid():
+        pytest.skip(f"hardware missing: root, {purpose}")
+
+
 class TierGuard:
-    """A plugin that fails an unmarked test which needs more than the quick tier has."""
+    """A plugin that fails a test which needs more than its tier has."""
 
     def __init__(self):
+        self._tier = None
         self._started = 0
         self._started_before_test = 0
         self._fixtures_with_processes = set()
@@ -40,11 +50,16 @@ class TierGuard:
         BaseProcess.start = counted_start
 
     def _audit(self, event, _arguments):
+        if event == _ROOT_EVENT and self._tier not in {"long", "soak"}:
+            pytest.fail("This test needs root, so mark it with @pytest.mark.long.")
+
         if event in _PROCESS_EVENTS:
             callers = {frame.f_code.co_filename for frame, _ in traceback.walk_stack(sys._getframe())}
             self._started += callers.isdisjoint(_LOOKUPS)
 
-    def pytest_runtest_logstart(self):
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item):
+        self._tier = tier_of(item)
         self._started_before_test = self._started
 
     @pytest.hookimpl(wrapper=True)

@@ -9,6 +9,7 @@ from dataclasses import replace
 import pytest
 from click.testing import CliRunner
 from starlette.testclient import TestClient
+from tests.tiers import need_root
 
 from mythos.cli import cli
 from mythos.errors import GrantError
@@ -132,8 +133,9 @@ def test_a_service_refuses_only_while_it_cannot_read_its_revocations(estate, nam
     assert MINISTRY in estate.renew(engine)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can write for another user")
+@pytest.mark.long
 def test_what_root_revokes_belongs_to_the_homes_owner(estate):
+    need_root("to write for another user")
     grant = estate.grant()
     os.chown(home_of(estate), 1234, 1234)
     estate.revoke(MINISTRY, grant)

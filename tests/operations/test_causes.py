@@ -15,6 +15,7 @@ import pytest
 from tests.home.test_peers import HOSTS, machines  # noqa: F401 (a fixture)
 from tests.hub.operated import mock_server
 from tests.operations.test_warnings import deployment  # noqa: F401 (a fixture)
+from tests.tiers import need_root
 from tests.waiting import wait_until
 
 from mythos.errors import ClockError, HomeError, MachineError
@@ -129,10 +130,10 @@ def test_a_disk_that_takes_no_writes_is_named_and_lets_the_unit_start_again(
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("as_root")
 @pytest.mark.parametrize("service", ["log", "hub"])
 def test_a_database_that_a_really_full_disk_keeps_closed_is_blamed_on_the_disk(parties, service):
     """SQLite calls this an I/O error, and fails even to read, because it cannot make its shared memory."""
+    need_root("to mount a small disk")
     machine, line = SERVICES[service]
     hub = parties.machines.home("hub").party("host")
     with open_store(hub, exclusive=True):

@@ -30,7 +30,7 @@ from mythos.operations.pod.custodian import CELL
 from mythos.operations.pod.write import HOME, SEALED, MeasuredValues
 from mythos.units import Digest, Instant
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 LISTED = predicates.Pod(Digest.of(b"init-data"), "tokyo", "JP", (), RECIPE.digest)
 
 

@@ -29,6 +29,7 @@ from tests.deployment import served_deployment
 from tests.engines.cell.cells import stand_in
 from tests.estate import KEYS, free_port, grant_request, signed
 from tests.pod.pods import SNP, rendered, written
+from tests.tiers import need_root
 from tests.waiting import EVER, wait_until
 
 from mythos._base.files import write_private
@@ -133,8 +134,10 @@ def web_server(folder):
 
 @pytest.fixture
 def world(log, monkeypatch):  # noqa: F811
-    if os.geteuid() or probe().bubblewrap is None:
-        pytest.skip("hardware missing: root and namespaces, to be a pod's users")
+    need_root("to be a pod's users")
+    if probe().bubblewrap is None:
+        pytest.skip("hardware missing: namespaces")
+
     with contextlib.ExitStack() as stack:
         root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="mythos-test-")))
         root.chmod(0o755)

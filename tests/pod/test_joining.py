@@ -17,6 +17,7 @@ from click.testing import CliRunner
 from tests.custody.makers import Intel
 from tests.pod.pods import written
 from tests.pod.test_hub import Pod, web_server
+from tests.tiers import need_root
 
 from mythos._base.tls import PARTIES
 from mythos.cli import cli
@@ -27,7 +28,7 @@ from mythos.operations.pod.custodian import ATTESTER, CELL
 from mythos.operations.pod.front import IDENTITY
 from mythos.operations.pod.write import HARDWARE
 
-pytestmark = [pytest.mark.slow, pytest.mark.extra("attestation")]
+pytestmark = [pytest.mark.long, pytest.mark.extra("attestation")]
 INTEL = Intel()
 
 
@@ -81,8 +82,7 @@ def start_attester(stack, machine):
 
 @pytest.fixture
 def stack(monkeypatch):
-    if os.geteuid():
-        pytest.skip("hardware missing: root, to give a pod's folders to its group")
+    need_root("to give a pod's folders to its group")
 
     monkeypatch.setattr(PARTIES, "folder", None)
     with contextlib.ExitStack() as stack:

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import shutil
 import sys
 from dataclasses import dataclass, replace
@@ -12,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 from tests.custody.test_release import KEK, ROOT_DIGEST, ask, decide
 from tests.custody.world import KEYS, World
+from tests.tiers import need_root
 from tests.waiting import EVER
 
 from mythos.custody.keys import Keyring
@@ -36,8 +36,8 @@ def need(*programs):
 
 def on_machine(*traits):
     """The command of a cell on another kind of machine; see machine.py."""
-    if traits and os.geteuid():
-        pytest.skip("hardware missing: root, to make up another machine")
+    if traits:
+        need_root("to make up another machine")
     if "fuse" in traits and not Path("/dev/fuse").exists():
         pytest.skip("hardware missing: /dev/fuse")
     return (sys.executable, "-I", str(HERE / "machine.py"), *traits) if traits else ()

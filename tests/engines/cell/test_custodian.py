@@ -50,6 +50,7 @@ def test_even_the_weakest_walls_need_landlock(recipe):
     assert "namespaces or Landlock" in refusal(weakest, *program(WARDEN, WITHOUT_WALLS))["message"]
 
 
+@pytest.mark.long
 def test_root_runs_no_image_that_others_can_change(recipe, room):
     (room / "bin").chmod(0o777)
     files = (str(room),)

@@ -73,7 +73,7 @@ def probed(cdi, *traits):
 
 
 @pytest.mark.parametrize("machine", MACHINES)
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_probe_passes_at_every_level(machine, cdi):
     results = probed(cdi, *MACHINES[machine])
     assert list(results) == CHECKS, results
@@ -82,7 +82,7 @@ def test_the_probe_passes_at_every_level(machine, cdi):
     assert not any(results.values()), results
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_without_namespaces_kernels_are_loaded_from_a_memory_folder_that_allows_it():
     if Path(sys.prefix).is_relative_to("/tmp") or Path(__file__).is_relative_to("/tmp"):
         pytest.skip("hardware missing: an installation outside /tmp, which this test covers")
@@ -98,7 +98,7 @@ def may_lock_without_limit():
     )
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_probe_names_a_node_that_the_user_may_not_open(cdi):
     problem = probed(cdi, "user")["device nodes"]
     assert "Permission denied: '/dev/nvidia0'; add the user who runs the cell to the group" in problem

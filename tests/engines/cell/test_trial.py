@@ -100,7 +100,7 @@ def mythos(*words):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_what_a_trial_compiled_is_pinned_and_given_to_every_cell(weights, room):
     (recipe_file := room / "recipe.json").write_text(json.dumps(doing(stand_in(room), "compile").to_dict()))
     result = mythos("cell", "try", recipe_file, "--model", weights.plain, "--save-cache", room / "cache")

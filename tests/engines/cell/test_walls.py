@@ -32,6 +32,15 @@ MACHINES = {
 STRANGER = 54_321
 
 
+def on_machines(*names):
+    """Run a test on each of these machines. Only root can make up one with other traits."""
+    cases = [
+        pytest.param(name, marks=pytest.mark.long if MACHINES[name][0] else pytest.mark.slow)
+        for name in names
+    ]
+    return pytest.mark.parametrize("machine", cases)
+
+
 def stranger_reads(pid):
     """Whether a process of another user finds the weights through one of the cell's."""
     paths = (
@@ -43,8 +52,7 @@ def stranger_reads(pid):
     ).stdout
 
 
-@pytest.mark.parametrize("machine", MACHINES)
-@pytest.mark.slow
+@on_machines(*MACHINES)
 def test_a_sandboxed_server_can_use_only_the_weights_and_its_scratch_folder(machine, weights, recipe, room):
     (traits, shown), bare = MACHINES[machine], machine.startswith("no namespaces")
     (room / "open").mkdir()
@@ -79,8 +87,7 @@ def test_a_sandboxed_server_can_use_only_the_weights_and_its_scratch_folder(mach
     asyncio.run(scenario())
 
 
-@pytest.mark.parametrize("machine", ["this one", "a pod", "no namespaces"])
-@pytest.mark.slow
+@on_machines("this one", "a pod", "no namespaces")
 def test_the_kernel_ends_the_daemons_of_a_killed_custodian(machine, weights, recipe):
     async def scenario():
         allowed = doing(recipe, "daemons", walls="no-namespaces")
@@ -128,7 +135,7 @@ def test_without_its_warden_a_cell_is_empty_only_where_the_front_can_look(weight
     asyncio.run(scenario())
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_service_of_another_user_gives_full_walls(weights, recipe, room):
     command = on_machine("user", "fuse")
     (room / "run").mkdir()
@@ -172,9 +179,9 @@ def test_the_level_names_what_is_lacking(monkeypatch):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.attack("host", "runs a cell behind weaker walls than were granted", "weaker_walls")
 @pytest.mark.parametrize("lack", ["bubblewrap", "can change"])
+@pytest.mark.long
 def test_weaker_isolation_than_granted_is_refused_before_any_release(lack, weights, recipe, room):
     if lack == "can change":
         (room / "bin").chmod(0o777)

@@ -35,7 +35,7 @@ def test_the_stage_is_removed_when_the_front_has_left(tmp_path):
     assert not folder.exists()
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_cell_of_the_fronts_own_user_has_no_full_walls(recipe):
     command = on_machine("user")
     os.seteuid(NOBODY)
