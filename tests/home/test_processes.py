@@ -1,4 +1,3 @@
-import os
 import signal
 import socket
 import subprocess
@@ -7,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from tests.estate import free_port
 from tests.waiting import wait_until
 
 from mythos.errors import InputError, ProcessError
@@ -16,9 +16,7 @@ from mythos.home.supervisor import Supervisor, answers, run
 
 @pytest.mark.slow
 def test_a_command_gives_its_document(tmp_path: Path) -> None:
-    document = (
-        run(["doctor", "--home", str(tmp_path), "--port", "1"]) if os.geteuid() == 0 else {"ready": True}
-    )
+    document = run(["doctor", "--home", str(tmp_path), "--port", str(free_port())])
     assert "ready" in document
 
 

@@ -227,7 +227,7 @@ containerEdits:
     return room / "cdi"
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_cell_gets_the_devices_that_the_cdi_file_names(cdi, weights, room):
     assert stand_in(room).devices == ("nvidia.com/gpu=all",)
     assert devices.resolve(["nvidia.com/gpu=all"]).gpus == 2
