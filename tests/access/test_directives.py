@@ -63,7 +63,6 @@ def test_a_superseder_effective_at_the_same_instant_stops_it_from_taking_effect(
     assert window("a", directive("a", effective=D1), directive("b", effective=D1, supersedes=["a"])) is None
 
 
-@pytest.mark.slow
 def test_a_long_chain_of_superseding_is_worked_out_without_recursion():
     chain = [directive("n0", effective=D1)]
     for number in range(1, 3000):

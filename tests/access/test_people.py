@@ -76,7 +76,6 @@ def test_forty_levels_of_parents_are_followed():
     assert found.complete
 
 
-@pytest.mark.slow
 def test_two_hundred_thousand_levels_do_not_break_the_reader():
     chain = [Entity(f"e{n}", None, "JP", f"e{n + 1}") for n in range(200_000)]
     assert not Entities.of(chain).chain("e0").complete

@@ -29,7 +29,6 @@ def parameters_of(command):
             yield from parameters_of(command.get_command(context, name))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", COMMANDS)
 def test_no_path_of_any_command_takes_an_address(name):
     for parameter in parameters_of(cli.get_command(click.Context(cli), name)):

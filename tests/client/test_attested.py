@@ -79,7 +79,6 @@ def test_the_key_is_pinned_and_a_new_one_is_attested_before_the_next_prompt(fron
 
 
 @pytest.mark.attack("host", "ends a tenant's TLS outside the confidential machine", "report_data")
-@pytest.mark.slow
 def test_no_prompt_is_sent_to_a_hub_whose_attestation_fails(front, proxied) -> None:
     def refusal(**changes):
         with pytest.raises(MythosError) as caught, proxied(front.line(**changes)):
@@ -105,7 +104,6 @@ def test_no_prompt_is_sent_to_a_hub_whose_attestation_fails(front, proxied) -> N
     assert front.hub.server.got == []
 
 
-@pytest.mark.slow
 def test_fifty_proxies_that_attest_at_once_share_a_few_reports(front) -> None:
     prove = front.guest.prove
     nonces_in_reports = []

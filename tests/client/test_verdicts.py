@@ -178,12 +178,12 @@ def changed_framings(body, chance):
         yield changed
 
 
-@pytest.mark.slow
 @pytest.mark.attack("network", "changes any field of a response, or the order of its events", "other_answer")
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("stream", [False, True])
 @pytest.mark.parametrize("path", PATHS)
+@pytest.mark.slow
 def test_a_changed_response_is_verified_only_if_the_official_client_reads_the_same_answer(
     recorded, verdict, path, stream, seed
 ):
@@ -392,7 +392,6 @@ def odd_answer(chance):
     return [*events, delta(ending), USAGE] if ending else events
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_an_odd_but_honest_exchange_is_verified_and_no_part_of_it_is_a_lie(hub, verdict, seed):
     chance = random.Random(seed)

@@ -451,7 +451,6 @@ def world():
             yield world
 
 
-@pytest.mark.slow
 def test_bad_bytes_break_nothing_in_a_few_sequences(world):
     assert world.breach(range(30)) is None
     assert world.relay.spoilt > 50

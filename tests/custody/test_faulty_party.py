@@ -874,7 +874,6 @@ SOAK = {faulty: range(800 if faulty == "log" else 200) for faulty in FAULTY}
 """These are 2,000 sequences with a faulty party, and 200 with none. The log, which can do the most, gets the most."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("faulty", FAULTY)
 def test_one_faulty_party_breaks_nothing_in_a_few_sequences(deployments, faulty):
     breach = search(deployments, faulty, range(20))
@@ -890,16 +889,13 @@ def test_one_faulty_party_breaks_nothing_in_two_thousand_sequences(deployments, 
     assert not breach, breach
 
 
-@pytest.mark.parametrize(
-    "count", [pytest.param(4, marks=pytest.mark.slow), pytest.param(50, marks=pytest.mark.soak)]
-)
+@pytest.mark.parametrize("count", [4, pytest.param(50, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("faulty", [party for party in FAULTY if party != "approver-b"])
 def test_the_ministrys_mishaps_break_nothing(deployments, faulty, count):
     breach = search(deployments, faulty, range(WITH_MISHAPS, WITH_MISHAPS + count))
     assert not breach, breach
 
 
-@pytest.mark.slow
 def test_revoke_believes_an_approver_that_says_it_has_stopped(deployments):
     """SECURITY.md states this limit: it takes a lying approver, and another that cannot hear of the revocation."""
     parties = OneFaultyParty(deployments, "approver-b", SHAPES[0])
@@ -911,7 +907,6 @@ def test_revoke_believes_an_approver_that_says_it_has_stopped(deployments):
         parties.time_passes(240)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("told", [(), APPROVERS])
 def test_a_witness_that_forgets_lets_the_log_drop_a_revocation_that_no_service_has(deployments, told):
     """SECURITY.md states this limit, and that a service which was sent the revocation is safe from it."""
@@ -1047,7 +1042,6 @@ def test_the_search_finds_a_defect_that_is_put_back(deployments, defect, monkeyp
     assert re.match(f"{broken}: ", breach or "no breach")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_the_sequence_that_found_a_defect_breaks_a_property_only_with_it(deployments, defect, monkeypatch):
     broken, replacements = DEFECTS[defect]

@@ -532,12 +532,10 @@ def search(sequences, steps=30, **more):
         run_state_machine_as_test(lambda: Parties(made), settings=chosen)
 
 
-@pytest.mark.slow
 def test_the_invariants_hold_in_a_few_sequences():
     search(6)
 
 
-@pytest.mark.slow
 def test_a_revocation_that_reached_nobody_is_shown_before_the_next_grant():
     with stage() as made:
         parties = Parties(made)

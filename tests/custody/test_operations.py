@@ -121,7 +121,6 @@ def test_a_dossier_asks_a_release_service_at_the_given_address_instead_of_the_ho
     assert found.passport.judges == ("Developer", "Ministry")
 
 
-@pytest.mark.slow
 def test_a_dossier_has_the_name_of_the_seal_and_the_terms_that_approvers_read(estate):
     file = estate.request()
     shown = [estate.approve(name, file) for name in BOTH]
@@ -372,7 +371,6 @@ def test_with_spares_any_key_is_lost_without_a_gap(staged, name):
     assert estate.open(estate.grant(replaces=str(old)))[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_signer_is_told_of_a_store_that_must_not_be_lost(staged, apart, tmp_path, monkeypatch):
     """If the spare is kept apart, the steps of protect-keys.md replace the lost store."""

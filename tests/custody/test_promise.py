@@ -37,8 +37,6 @@ from mythos.units import Digest
 from .parties import APPROVERS, LEASE, PLATFORM, RELEASES, START, stage
 from .test_binding import granted_in
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def made():

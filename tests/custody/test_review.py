@@ -80,7 +80,6 @@ def test_a_line_break_in_a_name_cannot_forge_a_row_of_the_request_that_approvers
     assert "\n" not in dict(rows(describe_request(request, RequestContext(None, None, {}))))["model"]
 
 
-@pytest.mark.slow
 def test_an_approver_sees_the_facts_and_the_inbox_does_not(estate):
     file = estate.request(determination=estate.determine_facts())
     shown = dict(grants.review(estate.party("approver-b"), file).shown)
@@ -108,7 +107,6 @@ def test_an_approvers_own_law_pack_can_bar_a_request_that_the_owners_determinati
         estate.approve("approver-b", file)
 
 
-@pytest.mark.slow
 def test_an_override_of_the_same_finding_is_accepted(estate):
     estate.install_hold("approver-b", "owner")
     file = estate.request(determination=estate.determine_facts(), override="Counsel: licence 7")

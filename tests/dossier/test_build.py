@@ -52,7 +52,6 @@ def test_the_golden_file_is_read_as_it_was_written() -> None:
     assert made.problems == ()
 
 
-@pytest.mark.slow
 def test_no_changed_byte_gives_a_dossier_without_a_problem() -> None:
     data = (GOLDEN / "everything.dossier.json").read_bytes()
     policy = Policy.parse((GOLDEN / "trust.policy").read_bytes())

@@ -302,7 +302,6 @@ def test_the_file_can_be_read_again_and_a_newer_one_is_named(taken: Callable[...
     assert "a newer verifier is needed" in problem.message
 
 
-@pytest.mark.slow
 def test_every_flipped_byte_is_noticed(taken: Callable[..., Capture]) -> None:
     story, chance = Story(), random.Random(2)
     story.live()
@@ -313,7 +312,6 @@ def test_every_flipped_byte_is_noticed(taken: Callable[..., Capture]) -> None:
         assert not report.verified, data[at - 20 : at + 20]
 
 
-@pytest.mark.slow
 def test_its_size_does_not_grow_with_the_log(taken: Callable[..., Capture]) -> None:
     story = busy()
     small = build(make_policy(), taken(story), WEIGHTS, LATER)
@@ -341,7 +339,6 @@ def _anywhere(value: Any, chance: random.Random, odd: Any) -> Any:
     return [*value[:at], _anywhere(value[at], chance, odd), *value[at + 1 :]]
 
 
-@pytest.mark.slow
 def test_a_hostile_file_gets_a_report_and_never_breaks_the_verifier(taken: Callable[..., Capture]) -> None:
     story, chance = Story(), random.Random(9)
     story.live()

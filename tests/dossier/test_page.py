@@ -144,7 +144,6 @@ def test_the_same_log_gives_the_same_page(story: Story, dossier: Make) -> None:
     assert render(dossier(story), audience="all") == render(dossier(story), audience="all")
 
 
-@pytest.mark.slow
 def test_obligations_come_from_the_determination_document(story: Story, dossier: Make) -> None:
     full = json.dumps({"instruments": [{"id": "EU-GPAI", "obligations": ["keep <b>records</b>"]}]}).encode()
     story.trust()
@@ -237,7 +236,6 @@ def test_a_lease_of_any_length_has_an_end_that_can_be_written(story: Story, doss
     assert "9999-12-31 23:59:59 UTC" in safe(render(dossier(story), audience="all")).text
 
 
-@pytest.mark.slow
 def test_a_thousand_hubs_and_acts_stay_readable(story: Story, dossier: Make) -> None:
     grant = story.live()
     for i in range(40):

@@ -62,7 +62,6 @@ def test_a_length_over_the_limit_is_refused_before_its_body_arrives() -> None:
         Decoder().feed((LIMIT + 1).to_bytes(4, "big"))
 
 
-@pytest.mark.slow
 def test_the_largest_frame_passes_and_the_next_byte_does_not() -> None:
     bare = len(json.dumps({"kind": "delta", "text": ""}, separators=(",", ":")))
     frame = {"kind": "delta", "text": "x" * (LIMIT - bare)}

@@ -11,13 +11,11 @@ def test_a_killed_writer_loses_and_doubles_nothing(tmp_path):
     assert crashes.killed(tmp_path, 4) > 0
 
 
-@pytest.mark.slow
 def test_a_power_cut_leaves_a_projection_that_is_sound(tmp_path, everything):
     cuts = 150 if everything else 30
     assert crashes.unplugged(tmp_path, cuts) == cuts
 
 
-@pytest.mark.slow
 def test_the_model_finds_a_projection_that_does_not_sync_folders(tmp_path):
     class NoFolders(ForgetfulDisk):
         def sync_folder(self, path):
@@ -27,7 +25,6 @@ def test_the_model_finds_a_projection_that_does_not_sync_folders(tmp_path):
     assert crashes.unplugged(tmp_path, 150, disk=NoFolders) < 150
 
 
-@pytest.mark.slow
 def test_the_model_finds_a_projection_that_does_not_sync_files(tmp_path):
     class NoFiles(ForgetfulDisk):
         def write(self, path, data, *, sync):

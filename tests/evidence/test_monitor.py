@@ -106,7 +106,6 @@ def _damaged(data, chance):
     )
 
 
-@pytest.mark.slow
 def test_losing_cutting_or_damaging_the_file_costs_time_and_never_truth(tmp_path):
     path, chance = tmp_path / "log.json", random.Random(5)
     log = Served([*LIFE, *traffic(50)])

@@ -38,7 +38,6 @@ def compare(log, chance, rounds=60):
 
 
 @pytest.mark.parametrize("sizes", [(1, 255, 256, 257, 511, 512, 513), (3000, 3001, 66_000)])
-@pytest.mark.slow
 def test_it_proves_as_a_tree_in_memory_does_also_after_a_restart(tmp_path, sizes):
     chance = random.Random(3)
     for size in sizes:
@@ -51,7 +50,6 @@ def test_it_proves_as_a_tree_in_memory_does_also_after_a_restart(tmp_path, sizes
         log.close()
 
 
-@pytest.mark.slow
 def test_a_log_from_before_it_kept_its_tree_makes_it_once(tmp_path):
     log = Log.open(tmp_path, samples.LOG, policy=None)
     grow(log, 70_000)

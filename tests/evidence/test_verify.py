@@ -96,7 +96,6 @@ def test_every_single_byte_mutation_of_a_small_dossier_is_refused():
             assert not _verify(mutated).verified, f"byte {at} flipped by {flip:#x} was not noticed"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stride", [0, 1])
 def test_every_byte_taken_out_or_put_in_is_refused(stride):
     for at in range(stride, len(SMALL), 2):

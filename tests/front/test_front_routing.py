@@ -93,7 +93,6 @@ def test_a_person_whom_one_hubs_directory_deactivates_loses_all_models(front):
     assert refusal(reply) == (403, DEPROVISIONED.code)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("table", [[1], [["a column"] * 40]])
 def test_a_hub_with_unreadable_keys_is_named_and_does_not_end_the_front(front, caplog, table):
     handlers = {"key-digest": replying(b""), "keys": replying(table)}

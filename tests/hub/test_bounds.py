@@ -91,7 +91,6 @@ def object_samples(schema, number):
             yield dict.fromkeys(map(str, range(count)), 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("dialect", DIALECTS.values(), ids=DIALECTS)
 def test_the_hub_takes_a_value_if_and_only_if_the_document_does(dialect):
     schema = DOCUMENT["paths"][dialect.path]["post"]["requestBody"]["content"]["application/json"]["schema"]

@@ -83,7 +83,6 @@ def play(tmp_path, world):
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(1, 10))])
 def test_every_receipt_stays_the_same_and_erasable_however_replicas_come_and_go(play, monkeypatch, seed):
     monkeypatch.setattr(handover, "_LEAVES_AT_ONCE", 2)

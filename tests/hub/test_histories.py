@@ -196,7 +196,6 @@ def test_only_a_template_that_demands_it_gets_a_system_turn_as_the_users(name, t
     assert FAMILIES[name].template().takes_late_system is takes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("api", APIS)
 def test_every_template_takes_back_what_the_hub_answered(hub, api):
     templates = [family.template() for family in FAMILIES.values()]
@@ -220,7 +219,6 @@ def test_llama_server_takes_back_what_the_hub_answered_and_keeps_its_prompt(hub,
             require_appending(api, lambda talk: tokens_of(talk.fitted(abilities)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["qwen3", "gemma3"])
 @pytest.mark.parametrize("api", APIS)
 def test_an_agents_twenty_turns_with_late_system_turns_are_computed_about_once(api, name, tmp_path):

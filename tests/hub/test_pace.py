@@ -115,7 +115,6 @@ def test_a_replicas_root_is_logged_under_its_hubs_name_and_read_under_its_own(tm
     assert (ledger.hubs["tokyo"].roots, ledger.hubs["tokyo+2"].roots) == ([], [minute_root([own])])
 
 
-@pytest.mark.slow
 def test_a_day_of_decisions_about_people_is_few_entries_and_every_minute_is_in_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

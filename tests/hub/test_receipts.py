@@ -190,7 +190,6 @@ def test_a_busy_hub_gathers_answers_and_says_everything_else_at_once(tmp_path: P
     asyncio.run(scenario())
 
 
-@pytest.mark.slow
 def test_more_queued_statements_than_one_request_takes_reach_the_log(tmp_path: Path, world: Any) -> None:
     async def scenario() -> None:
         store = Store(tmp_path / "hub.db")

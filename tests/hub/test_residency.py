@@ -160,7 +160,6 @@ def line(store, name, opened, terms):
 
 @settings(max_examples=25, deadline=None, derandomize=True, database=None)
 @given(st.lists(st.tuples(*[st.integers(0, 4)] * 3), max_size=8), st.integers(0, 9))
-@pytest.mark.slow
 def test_a_sweep_keeps_every_promise_whatever_the_settings_are_now(tmp_path_factory, answers, days):
     folder, now = tmp_path_factory.mktemp("sweep"), Instant.now()
     store = Store(folder / "hub.db")

@@ -274,7 +274,6 @@ def test_invalid_requests_change_nothing(hub):
     hub.call("GET", path, status=503)
 
 
-@pytest.mark.slow
 def test_arbitrary_patches_are_applied_or_refused(hub):
     path, rng = hub.create(user()), random.Random(1)
     paths = [

@@ -118,7 +118,6 @@ SURVIVED = {  # the attack, and how many of the 14 matrices can still be compare
 
 
 @pytest.mark.parametrize("name", SURVIVED)
-@pytest.mark.slow
 def test_the_hub_is_named(case, name):
     attack, compared = SURVIVED[name]
     finding = case.trace(attack(load(case.copy())))
@@ -134,7 +133,6 @@ HARSH = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", HARSH)
 def test_the_hub_is_named_after_several_attacks(large, name):
     assert large.trace(HARSH[name](load(large.copy()))).hubs == ["a"]
@@ -146,7 +144,6 @@ def test_llama_cpp_renames_reorders_and_quantises(case, tmp_path, dtype):
     assert (finding.hubs, finding.compared, finding.undone) == (["a"], 14, {"reordered": 4})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("dtype", ["Q4_K", "Q3_K"])
 def test_k_quants(large, tmp_path, dtype):
     assert large.trace(write_quantised(tmp_path / "leak", as_llama_cpp(load(large.copy())), dtype)).hubs == [
@@ -178,9 +175,7 @@ def test_integers_without_their_scales(case, tmp_path):
     assert case.trace(save(tmp_path / "leak", model, "I8")).hubs == ["a"]
 
 
-@pytest.mark.parametrize(
-    "count", [2, 3, pytest.param(4, marks=pytest.mark.slow), pytest.param(8, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("count", [2, 3, 4, 8])
 @pytest.mark.parametrize(
     "strategy", [attacks.average, attacks.majority, attacks.minority, attacks.min_or_max]
 )
@@ -238,7 +233,6 @@ def test_fine_tuning_and_float8(case, tmp_path):
     assert case.trace({name: one.detach().numpy() for name, one in model.items()}).hubs == ["a"]
 
 
-@pytest.mark.slow
 def test_a_thousand_wrong_keys(case):
     finding = case.trace(quantise(load(case.copy()), 4), [f"wrong-{number}" for number in range(1000)])
     scores = np.array([score.z for score in finding.scores])

@@ -48,7 +48,6 @@ def seal(estate, hub):
     return run(estate, f"seal model --out sealed/{hub} --hub {hub} --mark")
 
 
-@pytest.mark.slow
 def test_seal_regenerate_and_find(estate, tmp_path):
     (tmp_path / "model/pytorch_model.bin").write_bytes(b"the same weights")
     tokyo, osaka = seal(estate, "tokyo"), seal(estate, "osaka")
@@ -204,7 +203,6 @@ def test_wrong_input(estate, tmp_path):
         seal(estate, "osaka")
 
 
-@pytest.mark.slow
 def test_a_copy_is_the_same_model_for_the_law_directives_and_dossiers(estate):
     original = run(estate, "model identify model --name small")["weights"]
     run(estate, f"compute declare --weights {original} --name small --preset smollm2")

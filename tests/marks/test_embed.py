@@ -31,10 +31,7 @@ def marked(path):
     return path.with_name("copy")
 
 
-@pytest.mark.parametrize(
-    "dtype",
-    [pytest.param(one, marks=pytest.mark.slow) if "IQ" in one else one for one in MARKABLE if one != FP8],
-)
+@pytest.mark.parametrize("dtype", [dtype for dtype in MARKABLE if dtype != FP8])
 def test_every_type_carries_a_small_mark(tmp_path, dtype):
     path = write_quantised(
         tmp_path / "model", {"w": np.random.default_rng(0).normal(size=(256, 1024))}, dtype
@@ -105,7 +102,6 @@ def test_random_bytes_of_any_type_name_nobody(original, kind, seed):
         assert find_marks(suspect, original, CODE, ["a"]).hubs == []
 
 
-@pytest.mark.slow
 def test_memory_follows_the_largest_matrix_not_the_model(tmp_path):
     def peak(layers):
         original = Original.open(save(tmp_path / "model", llama(256, layers, 1024), "BF16"))

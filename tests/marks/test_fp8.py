@@ -124,7 +124,6 @@ LEAKS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("leak", LEAKS)
 def test_a_copy_that_is_quantised_again_names_its_hub_alone(case, tmp_path, leak):
     for source, hubs in ((case.copy("c"), ["c"]), (case.original.path, [])):
@@ -133,7 +132,6 @@ def test_a_copy_that_is_quantised_again_names_its_hub_alone(case, tmp_path, leak
         assert case.trace(path).hubs == hubs
 
 
-@pytest.mark.slow
 def test_three_copies_that_are_averaged_name_all_three(case):
     copies = [weights_of(case.copy(hub)) for hub in "abc"]
     averaged = {name: sum(copy[name] for copy in copies) / 3 for name in copies[0]}

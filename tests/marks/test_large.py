@@ -99,7 +99,6 @@ def large(tmp_path_factory):
     return Case(write_frontier(tmp_path_factory.mktemp("large") / "model", shape))
 
 
-@pytest.mark.slow
 def test_a_sample_names_the_hub_and_everything_is_compared_before_nobody_is(large, small_sample):
     finding = large.trace(large.copy("a"))
     assert (finding.hubs, finding.sampled) == (["a"], True)
@@ -124,7 +123,6 @@ def test_a_sample_names_all_hubs_of_an_average(large, small_sample):
     assert sorted(large.trace(averaged).hubs) == list("abcd")
 
 
-@pytest.mark.slow
 def test_a_disguised_leak_is_searched_until_the_result_is_beyond_doubt(tmp_path, small_sample):
     case = Case(save(tmp_path / "model", llama(128, 12, 256), "BF16"))
     renamed = {f"other.{name}": values for name, values in permute(load(case.copy()), 2).items()}

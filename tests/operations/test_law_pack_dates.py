@@ -77,7 +77,6 @@ def test_no_pack_is_drafted_built_or_installed_from_nothing(tmp_path):
         law_packs.install(party, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["more.yaml", "more.yml"])
 def test_a_pack_with_a_failing_case_is_not_signed(tmp_path, name):
     party = Party(Home(tmp_path / "home"), "owner")

@@ -41,8 +41,6 @@ from mythos.operations.up.parties import hub_country, prepare
 from mythos.operations.up.run import settle_country
 from mythos.units import Digest, Instant
 
-pytestmark = pytest.mark.slow
-
 SHIPPED = LegalFacts(preset_file("smollm2"))
 OVERRIDE = "Legal department: Canada needs no permit for this"
 
@@ -380,6 +378,7 @@ def test_corrected_facts_are_determined_again(grants, tmp_path):
     assert indices[0] == indices[1] != indices[2]
 
 
+@pytest.mark.slow
 def test_the_hub_is_where_the_route_leads_and_after_a_grant_only_region_moves_it(tmp_path):
     journal = Journal.of(Home(tmp_path / "home"), Notes())
     with Party(journal.home, "owner") as owner, ExitStack() as stack:

@@ -54,7 +54,6 @@ def test_a_restart_downloads_no_sealed_file(start, served, tmp_path):
         start(tmp_path / "none")
 
 
-@pytest.mark.slow
 @pytest.mark.attack("host", "changes the model that a guest keeps on its disk", "it is downloaded again")
 def test_a_changed_partition_is_repaired_from_the_server(start, tmp_path):
     partition = blank(tmp_path / "partition")

@@ -121,7 +121,6 @@ def test_a_damaged_released_volume_is_left_as_it_is(tmp_path):
 
 
 @pytest.mark.parametrize("save", [1, 2])
-@pytest.mark.slow
 def test_a_power_cut_during_the_conversion_loses_nothing(save, tmp_path, monkeypatch):
     power = Power(monkeypatch, random.Random(save))
     power.steps_left = 10_000

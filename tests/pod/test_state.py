@@ -134,7 +134,6 @@ def tampered(draw, images):
 
 
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.slow
 def test_after_a_power_cut_at_any_write_a_pod_has_its_last_save_or_the_one_that_was_cut(
     disk, log, seed, monkeypatch
 ):
@@ -164,7 +163,6 @@ def test_after_a_power_cut_at_any_write_a_pod_has_its_last_save_or_the_one_that_
     assert cuts > 5
 
 
-@pytest.mark.slow
 def test_a_power_cut_at_any_write_of_the_first_start_leaves_a_disk_that_starts(disk, log, monkeypatch):
     power = Power(monkeypatch, random.Random(1))
     power.steps_left = 10_000
@@ -180,7 +178,6 @@ def test_a_power_cut_at_any_write_of_the_first_start_leaves_a_disk_that_starts(d
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.slow
 def test_whatever_the_host_does_to_the_disk_a_pod_has_its_last_save_or_stops(tmp_path, log, seed):
     draw = random.Random(seed)
     disk = blank(tmp_path / "disk", 2 << 20)
@@ -208,7 +205,6 @@ def test_whatever_the_host_does_to_the_disk_a_pod_has_its_last_save_or_stops(tmp
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.slow
 def test_with_old_disks_and_a_log_that_is_cut_off_no_pod_goes_on_from_less_than_was_acknowledged(
     disk, log, seed
 ):
@@ -368,7 +364,6 @@ def fill_up(hub, prefix, request):
 
 
 @pytest.mark.parametrize("size", [2_000, 12_000, 100_000])
-@pytest.mark.slow
 def test_a_full_volume_refuses_answers_but_saves_and_has_room_again_after_the_retention(
     disk, log, size, monkeypatch
 ):

@@ -96,7 +96,6 @@ def test_every_code_that_the_page_demands_outside_attestation_has_a_vector_and_t
     assert {code for code in tested if f"`{code}`" not in PAGE} == set()
 
 
-@pytest.mark.slow
 def test_the_vectors_are_those_that_the_generator_describes():
     def outline(scenarios):
         steps = [(one["name"], step) for one in scenarios for step in one["steps"]]

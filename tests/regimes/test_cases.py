@@ -31,7 +31,6 @@ def test_our_own_cases(path: Path) -> None:
     assert result["checked"] > 20
 
 
-@pytest.mark.slow
 def test_shipped_rules_meet_the_linter_s_bar() -> None:
     asked = [question for path in OWN for question in questions(load(path), path.name)]
     assert [problem for one in shipped().instruments for problem in uncovered(one, asked, shipped())] == []
@@ -107,7 +106,6 @@ def test_a_rule_without_numbers_or_days_still_needs_a_case(tmp_path: Path) -> No
     assert lint(tmp_path, shipped()) == ["MY-EXPORT-BOARD: no case names it"]
 
 
-@pytest.mark.slow
 def test_an_instrument_depends_on_no_fact_but_those_that_it_reads() -> None:
     """Findings are remembered by these facts alone."""
     pack = shipped()

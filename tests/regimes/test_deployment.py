@@ -175,16 +175,13 @@ def verdict_of(estate, tmp_path):
     return judge
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("party", ["operator", "customer"])
-@pytest.mark.slow
 def test_an_alarming_fact_about_either_party_gives_all_three_a_worse_verdict(verdict_of, party):
     assert verdict_of(Deal()) == "clear"
     for change in ABOUT_A_PARTY:
         assert verdict_of(Deal().changed(party, change)) in {"barred", "needs_review"}, change
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fact", ["recipient_listed", "listed_owner_share", "end_use"])
 def test_what_is_stated_about_one_party_does_not_clear_the_other(verdict_of, fact):
     for party in ("operator", "customer"):
@@ -208,7 +205,6 @@ def random_deal(rng):
     return deal.changed(rng.choice(["operator", "customer"]), rng.choices(changes, [3, 1, 1, 1])[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [20, pytest.param(400, marks=pytest.mark.soak)])
 def test_generated_deployments_get_the_same_verdict_from_all_three(verdict_of, count):
     rng = random.Random(count)

@@ -85,7 +85,6 @@ def rows(language="en"):
     ]
 
 
-@pytest.mark.slow
 def test_a_mixed_table_needs_at_most_ten_answers_and_gets_all_five_verdicts(memo):
     facts, result = answered(memo, table=MIXED)
     assert len(facts) <= 10, facts
@@ -93,7 +92,6 @@ def test_a_mixed_table_needs_at_most_ten_answers_and_gets_all_five_verdicts(memo
     assert [verdicts[name] for name in ("Tehran", "Oil", "Shell", "Mill", "Bank")] == list(KINDS)
 
 
-@pytest.mark.slow
 def test_a_memo_names_its_author_and_whom_each_duty_binds_in_both_languages(memo):
     facts, _ = answered(memo, table=MIXED)
     result = memo(facts, "--author", "Export desk", table=MIXED)

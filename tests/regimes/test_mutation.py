@@ -5,8 +5,6 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 
 def bench(root: Path) -> Any:
     path = root / "bench" / "regimes_mutation.py"
@@ -19,7 +17,6 @@ def bench(root: Path) -> Any:
     return module
 
 
-@pytest.mark.slow
 def test_mutants_are_noticed(root: Path) -> None:
     result = bench(root).run()
     assert result["mutants"] > 500
@@ -27,7 +24,6 @@ def test_mutants_are_noticed(root: Path) -> None:
     assert float(result["kill_rate"].removesuffix(" %")) >= 95, result["survivors"]
 
 
-@pytest.mark.slow
 def test_the_shared_cases_alone_notice_fewer(root: Path, shared: Path, tmp_path: Path) -> None:
     (tmp_path / "cases.yaml").write_bytes((shared / "regimes" / "cases.yaml").read_bytes())
     result = bench(root).run(tmp_path)

@@ -23,7 +23,6 @@ OWNERS = read_owners(
 )
 
 
-@pytest.mark.slow
 def test_what_a_site_measures_gives_the_memo_and_the_plan_its_verdict(tmp_path):
     rng = random.Random(744)
     day = (DAY - date(1970, 1, 1)).days
@@ -70,7 +69,6 @@ def plan(folder, games, **stated):
     return result["served_share"], " ".join(result["notes"])
 
 
-@pytest.mark.slow
 def test_a_plan_follows_the_stated_fact_and_says_what_it_assumed_or_cannot_keep(tmp_path):
     served, notes = plan(tmp_path, 1000)
     assert served == pytest.approx(0.8)

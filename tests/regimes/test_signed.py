@@ -110,7 +110,6 @@ def test_a_newer_program_s_record_wins_over_a_pack_s():
     assert amended({"a.yaml": old.encode()}, EDITION)["US-EAR-AFFILIATES"] == shipped()["US-EAR-AFFILIATES"]
 
 
-@pytest.mark.slow
 def test_lists_and_coverage_are_amended_for_every_reader():
     places = 'us-ear-d5-macau: {cite: c, source: s, checked_on: "2026-12-26", confidence: H, codes: [KY]}'
     coverage = "VN: {export_models: {instruments: [US-EAR-746]}}"

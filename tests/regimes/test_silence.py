@@ -66,7 +66,6 @@ def test_a_fact_that_is_null_or_misspelt_is_left_out(fact):
     assert is_stopped("US:JP:weights", without(COMPLETE, fact) | {fact[1:]: COMPLETE[fact]})
 
 
-@pytest.mark.slow
 def test_an_alarming_party_is_not_let_through_by_silence():
     route = "US:JP:weights,JP:JP:api"
     facts = COMPLETE | {"serves_d5": False}
@@ -85,9 +84,8 @@ def test_an_alarming_party_is_not_let_through_by_silence():
 
 @pytest.mark.parametrize(
     "path",
-    [pytest.param(path, marks=pytest.mark.slow, id=path.stem) for path in CASES],
+    [pytest.param(path, id=path.stem) for path in CASES],
 )
-@pytest.mark.slow
 def test_every_stopped_case_stays_stopped_with_each_fact_deleted(path):
     for question in questions(load(path), path.name):
         facts = known(question.facts)
@@ -149,7 +147,6 @@ def earlier(estate, tmp_path):
     return granted
 
 
-@pytest.mark.slow
 def test_a_new_grant_needs_the_fact_or_an_override_that_is_not_passed_on(estate, tmp_path):
     with pytest.raises(GrantError, match="facts are missing: end_use"):
         request(estate, tmp_path, INCOMPLETE)
@@ -159,7 +156,6 @@ def test_a_new_grant_needs_the_fact_or_an_override_that_is_not_passed_on(estate,
         request(estate, tmp_path, replaces=overridden)
 
 
-@pytest.mark.slow
 def test_each_renewal_is_excused_with_a_warning(estate, tmp_path, earlier):
     for _ in range(2):
         estate.warnings.clear()
@@ -168,7 +164,6 @@ def test_each_renewal_is_excused_with_a_warning(estate, tmp_path, earlier):
         assert Verdict.of(last_determination(estate)[1]).kind == "needs_fact"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change", [{"days": 31}, {"egress": 1 << 40}, {"withhold": ("logprobs",)}, {"facts": INCOMPLETE}]
 )
@@ -190,14 +185,12 @@ def test_a_renewal_from_a_file_with_nulls_keeps_the_facts_that_were_logged(estat
     assert str(last_determination(estate)[1].facts) == body["facts"]
 
 
-@pytest.mark.slow
 def test_a_revoked_grant_excuses_nothing(estate, tmp_path, earlier):
     estate.revoke("owner", earlier)
     with pytest.raises(GrantError, match="facts are missing: end_use"):
         request(estate, tmp_path, replaces=earlier)
 
 
-@pytest.mark.slow
 def test_the_lenient_determination_serves_no_other_request(estate, tmp_path, earlier):
     index = last_determination(estate)[0].index
     with pytest.raises(GrantError, match="only a renewal on the same terms"):
@@ -209,7 +202,6 @@ def test_the_lenient_determination_serves_no_other_request(estate, tmp_path, ear
         estate.approve("approver-b", file)
 
 
-@pytest.mark.slow
 def test_a_renewal_is_excused_no_rule(estate, tmp_path, earlier):
     estate.install_hold("owner")
     with pytest.raises(GrantError, match="bars this route"):

@@ -94,7 +94,6 @@ def test_an_alarming_fact_gives_a_worse_verdict_on_every_kind_of_leg(moved):
     check_every_flip(("JP:JP",), moved, DAY)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("on", [DAY, pytest.param(date(2027, 3, 1), marks=pytest.mark.soak)])
 @pytest.mark.parametrize("moved", ACTS)
 def test_an_alarming_fact_gives_a_worse_verdict_between_any_kinds_of_country(moved, on):
@@ -108,7 +107,6 @@ def test_a_sanctioned_country_at_either_end_stops_every_kind_of_leg(moved):
             assert rank(route, SENDERS[2]) <= KINDS.index("needs_review"), route
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("moved", ACTS)
 def test_a_rule_that_an_unknown_fact_could_bring_in_is_never_said_not_to_apply(moved):
     for route, change in itertools.product((f"US:JP:{moved}", f"JP:UA:{moved}"), ALARMING):

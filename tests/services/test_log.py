@@ -150,7 +150,6 @@ def test_errors_travel_with_their_names(client):
     assert client.request("POST", "/v1/append", b"").status == 400
 
 
-@pytest.mark.slow
 def test_a_signer_that_floods_is_held_up(client):
     client.append([_evaluation(str(number)) for number in range(1500)])
     with pytest.raises(QuotaError, match="at most 2000 entries a minute"):

@@ -31,7 +31,6 @@ def staged(folder, monkeypatch, min_rows):
     return rows, found.totals, found.unread, found.caption[1:], list(map(str, found.ragged.values()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("start", "between", "end"), [("", "\n", "\n"), ("\ufeff", "\r\n", "")])
 def test_both_readers_give_the_same_rows(tmp_path, monkeypatch, start, between, end):
     for rows in (ROWS, *([*ROWS[:at], odd, *ROWS[at:]] for odd in ODD for at in (20, 41))):
