@@ -30,6 +30,8 @@ def test_by_itself(): subprocess.run(["true"])
 
 def test_heavy(): pytest.skip("extra missing: torch")
 
+def test_import(): pytest.importorskip("absent")
+
 @pytest.mark.slow
 def test_root(): need_root("to mount")
 
@@ -51,5 +53,5 @@ def test_a_test_that_needs_more_than_its_tier_has_fails(root, tmp_path):
     )
 
     failed = re.findall(r"FAILED \S+::test_(\w+)", done.stdout)
-    assert failed == ["through_a_fixture", "by_itself", "heavy", "root"]
+    assert failed == ["through_a_fixture", "by_itself", "heavy", "import", "root"]
     assert "mark it with @pytest.mark.slow" in done.stdout

@@ -111,7 +111,8 @@ def _is_marked_whole(path):
 
 
 def _lacks_extra(report):
-    return report.skipped and "extra missing" in str(report.longrepr)
+    reason = str(report.longrepr) if report.skipped else ""
+    return "extra missing" in reason or "could not import" in reason
 
 
 def _fail(report, reason):

@@ -189,6 +189,7 @@ def web_source(request, monkeypatch):
     return sources.HttpSource
 
 
+@pytest.mark.slow
 def test_a_copy_completes_when_one_request_in_ten_fails(tmp_path, web_source):
     there = sealed(tmp_path)
     failures = ["cut", 503, "hang up", 429, 500, 408]
@@ -197,6 +198,7 @@ def test_a_copy_completes_when_one_request_in_ten_fails(tmp_path, web_source):
     assert same(there, tmp_path / "copy")
 
 
+@pytest.mark.slow
 def test_a_segment_that_arrives_damaged_is_read_again(tmp_path, web_source):
     there = sealed(tmp_path)
     with serving(there, ["damage"], every=100) as server, web_source(server.address) as source:
@@ -204,6 +206,7 @@ def test_a_segment_that_arrives_damaged_is_read_again(tmp_path, web_source):
     assert same(there, tmp_path / "copy")
 
 
+@pytest.mark.slow
 def test_connections_are_used_again(tmp_path, web_source):
     with serving(sealed(tmp_path)) as server, web_source(server.address) as source:
         copy(source, tmp_path / "copy", jobs=4)
@@ -211,6 +214,7 @@ def test_connections_are_used_again(tmp_path, web_source):
     assert len(server.connections) <= 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("failure", "message"), [(403, "refuses to send"), ("no ranges", "range requests")])
 def test_a_lasting_refusal_ends_the_copy_at_once(tmp_path, web_source, failure, message):
     with (
@@ -221,6 +225,7 @@ def test_a_lasting_refusal_ends_the_copy_at_once(tmp_path, web_source, failure, 
         copy(source, tmp_path / "copy")
 
 
+@pytest.mark.slow
 def test_a_source_that_makes_no_progress_is_given_up_and_the_copy_resumes(tmp_path, web_source, monkeypatch):
     monkeypatch.setattr(sources, "PATIENCE", 0.02)
     there = sealed(tmp_path)

@@ -12,6 +12,8 @@ from PIL import Image
 from tests.hub.operated import delta
 from tests.hub.relayed import call, relayed
 
+pytestmark = pytest.mark.slow
+
 openai, anthropic = pytest.importorskip("openai"), pytest.importorskip("anthropic")
 
 PDF = base64.b64encode(b"%PDF-1.4").decode()

@@ -122,6 +122,7 @@ def members(api, build, shape, value, path, fates):
             explore(api, lambda item, key=key: build(value | {key: item}), hint, at, before, fates)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("api", "module", "base"), APIS)
 def test_no_field_of_an_official_client_is_dropped_in_silence(root, api, module, base):
     [shape] = [

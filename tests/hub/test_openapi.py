@@ -20,6 +20,8 @@ from mythos.hub.http import attestation
 from mythos.hub.http.app import create_app
 from mythos.hub.protocol import anthropic, openai_requests, openai_responses
 
+pytestmark = pytest.mark.slow
+
 schemathesis = pytest.importorskip("schemathesis", reason="schemathesis missing: the API is not searched")
 DOCUMENT = json.loads(files("mythos.hub").joinpath("openapi.json").read_bytes())
 NOT_OFFERED = ["/v1/ask", "/v1/mcp", "/v1/attestation"]  # this hub has no data and no such hardware
@@ -76,7 +78,6 @@ def test_the_document_names_the_fields_that_the_hub_reads(path, read) -> None:
     assert fields_of(schema) == accepted
 
 
-@pytest.mark.slow
 def test_requests_by_the_document_are_answered_by_it(start_hub: Callable[..., Any], encoder: Path) -> None:
     async def scenario() -> None:
         async with start_hub(embeddings=encoder) as hub:
@@ -121,7 +122,6 @@ def search(operation: Any, url: str, headers: dict[str, str]) -> None:
     hold()
 
 
-@pytest.mark.slow
 def test_pages_of_named_origins_may_call_with_a_key(start_hub: Callable[..., Any]) -> None:
     async def scenario() -> None:
         async with start_hub(origins=["https://app.example"]) as hub:
