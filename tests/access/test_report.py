@@ -133,17 +133,17 @@ def evening(count=6):
 def test_an_auditor_replays_a_hubs_minute_to_the_same_answers():
     before, records, root = evening()
     ledger = acts.log(*before, root)
-    assert replay(ledger, records) == {"records": 6, "same": 6, "different": [], "problems": []}
+    assert replay(ledger, records, START, END) == {"records": 6, "same": 6, "different": [], "problems": []}
     assert {record.decision.reason for record in records} == {"no_directive", "refused", "needs_fact"}
     later = acts.log(*before, root, acts.leaf(RELIEF), acts.derivation(Digest(b"w" * 32), Digest(b"z" * 32)))
-    assert replay(later, records)["problems"] == [], "what came later changes nothing"
+    assert replay(later, records, START, END)["problems"] == [], "what came later changes nothing"
 
 
 def test_a_wrong_decision_is_found():
     before, records, _ = evening()
     wrong = [replace(records[1], decision=Decision("no_directive")), *records[2:]]
     ledger = acts.log(*before, acts.sign(minute_root(wrong), by=("host",)))
-    found = replay(ledger, wrong)
+    found = replay(ledger, wrong, START, END)
     assert [row["request"] for row in found["different"]] == ["r1"]
     assert found["different"][0]["replayed"]["reason"] == "refused"
     assert found["same"] == 4
@@ -153,25 +153,55 @@ def test_edited_omitted_moved_and_unlogged_records_are_found():
     before, records, root = evening()
     ledger = acts.log(*before, root)
     edited = [replace(records[0], person=someone("other", citizenships=["US"])), *records[1:]]
-    assert "are not the 6" in replay(ledger, edited)["problems"][0]
-    assert "are not the 6" in replay(ledger, records[1:])["problems"][0]
-    assert "are not the 6" in replay(ledger, records[::-1])["problems"][0]
-    assert "not shown" in replay(ledger, [])["problems"][0]
+    assert "are not the 6" in replay(ledger, edited, START, END)["problems"][0]
+    assert "are not the 6" in replay(ledger, records[1:], START, END)["problems"][0]
+    assert "are not the 6" in replay(ledger, records[::-1], START, END)["problems"][0]
+    assert "not shown" in replay(ledger, [], START, END)["problems"][0]
     moved = [replace(record, lo=record.lo.plus(60), hi=record.hi.plus(60)) for record in records]
-    assert ["not shown" in p or "no root" in p for p in replay(ledger, moved)["problems"]] == [True, True]
-    assert "no root was logged" in replay(acts.log(*before), records)["problems"][0]
+    assert ["not shown" in p or "no root" in p for p in replay(ledger, moved, START, END)["problems"]] == [
+        True,
+        True,
+    ]
+    assert "no root was logged" in replay(acts.log(*before), records, START, END)["problems"][0]
     other = acts.sign(minute_root(records[:3]), by=("host",))
-    assert "two roots" in replay(acts.log(*before, root, other), records)["problems"][0]
+    assert "two roots" in replay(acts.log(*before, root, other), records, START, END)["problems"][0]
+
+
+@pytest.mark.parametrize(
+    ("start", "end", "missing"),
+    [
+        ("10:00:00", "10:01:00", []),
+        ("10:00:10", "10:00:20", []),
+        ("09:59:59", "10:01:00", ["09:59"]),
+        ("10:00:00", "10:01:01", ["10:01"]),
+        ("10:01:10", "10:01:20", ["10:01"]),
+        ("09:00:00", "11:00:00", ["09:59", "10:01"]),
+    ],
+)
+def test_records_are_missed_only_for_minutes_that_overlap_the_period(start, end, missing):
+    before, [record], root = evening(1)
+    neighbours = [minute_root([replace(record, lo=record.lo.plus(seconds))]) for seconds in (-60, 60)]
+    ledger = acts.log(*before, root, *(acts.sign(other, by=("host",)) for other in neighbours))
+
+    found = replay(ledger, [record], at(f"2026-06-14T{start}Z"), at(f"2026-06-14T{end}Z"))
+
+    assert found["problems"] == [
+        f"tokyo 2026-06-14T{minute}:00Z: 1 records are not shown" for minute in missing
+    ]
 
 
 def test_a_salt_used_twice_and_a_set_that_never_was_are_found():
     before, records, root = evening()
     ledger = acts.log(*before, root)
     reused = [records[0], replace(records[1], salt=records[0].salt)]
-    assert any("salt was used before" in problem for problem in replay(ledger, reused)["problems"])
+    assert any(
+        "salt was used before" in problem for problem in replay(ledger, reused, START, END)["problems"]
+    )
     for change in ({"size": 9}, {"head": Digest(b"x" * 32)}, {"size": 0}):
         invented = [replace(records[0], **change)]
-        assert any("never held the set" in problem for problem in replay(ledger, invented)["problems"])
+        assert any(
+            "never held the set" in problem for problem in replay(ledger, invented, START, END)["problems"]
+        )
 
 
 def test_a_single_decision_is_proven_against_the_log():
@@ -195,7 +225,7 @@ def test_a_false_decision_does_not_escape_its_replay_by_naming_another_head():
     forged = [replace(records[1], decision=Decision("no_directive"), head=Digest(b"x" * 32))]
     ledger = acts.log(*before, acts.sign(minute_root(forged), by=("host",)))
 
-    assert replay(ledger, forged)["same"] == 0
+    assert replay(ledger, forged, START, END)["same"] == 0
     with pytest.raises(EvidenceError, match="differs from its replay"):
         check_proof(ledger, prove(forged, "r1"))
 
@@ -226,7 +256,7 @@ def test_a_replay_leaves_out_the_very_next_directive():
     before, records, _ = evening(1)
     ledger = acts.log(*before[:2], acts.leaf(directive("everybody")))
 
-    assert replay(ledger, records)["same"] == 1
+    assert replay(ledger, records, START, END)["same"] == 1
 
 
 def test_a_replay_uses_the_lineage_employers_and_interval_of_the_decision():
@@ -237,4 +267,4 @@ def test_a_replay_uses_the_lineage_employers_and_interval_of_the_decision():
     unnamed = replace(record, size=2, head=ledger.held.head, log_size=2)
     named = replace(unnamed, log_size=3, decision=Decision("refused", "d", (), "cite of d"))
 
-    assert replay(ledger, [unnamed, named])["same"] == 2
+    assert replay(ledger, [unnamed, named], START, END)["same"] == 2

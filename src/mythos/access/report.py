@@ -15,7 +15,7 @@ from mythos.access.decide import Decision, Plan
 from mythos.access.follow import GENESIS, DirectiveSet
 from mythos.access.ledger import Ledger
 from mythos.access.people import Entities, Person
-from mythos.access.record import Record, minute_root, open_proof
+from mythos.access.record import Record, minute_of, minute_root, open_proof
 from mythos.errors import AccessError, EvidenceError
 from mythos.evidence.predicates import DecisionRoot
 from mythos.units import Digest, Instant
@@ -109,8 +109,10 @@ def _period_as_dict(period: DirectivePeriod) -> dict[str, Any]:
     return {"from": str(period.start), "until": str(period.end), "size": period.size, "in_force": in_force}
 
 
-def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
+def replay(ledger: Ledger, records: Iterable[Record], start: Instant, end: Instant) -> dict[str, Any]:
     """Replay every recorded decision, and compare each minute's records with the logged root.
+
+    The records must include every logged minute that overlaps [start, end). Others are checked if given.
 
     Returns:
         `{"records", "same", "different": [{"request", "recorded", "replayed"}], "problems": [str]}`: problems
@@ -143,7 +145,7 @@ def replay(ledger: Ledger, records: Iterable[Record]) -> dict[str, Any]:
         else:
             different.append(_difference(record, replayed))
 
-    problems += _root_problems(ledger, by_minute)
+    problems += _root_problems(ledger, by_minute, start, end)
     return {"records": total, "same": same, "different": different, "problems": problems}
 
 
@@ -169,7 +171,7 @@ def check_proof(ledger: Ledger, proof: bytes) -> dict[str, Any]:
     record = open_proof(proof, root_of)
 
     # One record need not be its whole minute, so the replay's problems with the roots are ignored.
-    result = replay(ledger, [record])
+    result = replay(ledger, [record], record.lo, record.hi)
     if not result["same"]:  # a record that names a set which the log never held is not replayed at all
         raise EvidenceError("the decision differs from its replay", found=str(result["different"])[:400])
     return record.decision.to_dict(record.person.id)
@@ -188,7 +190,9 @@ def _decide_again(ledger: Ledger, record: Record) -> Decision:
     return plan.decide(record.person, record.hi)
 
 
-def _root_problems(ledger: Ledger, minutes: dict[tuple[str, Instant], list[Record]]) -> Iterator[str]:
+def _root_problems(
+    ledger: Ledger, minutes: dict[tuple[str, Instant], list[Record]], start: Instant, end: Instant
+) -> Iterator[str]:
     """Say where the records of a hub's minute and the logged roots disagree, or one of them is missing."""
     logged: dict[tuple[str, Instant], DecisionRoot] = {}
     for hub in ledger.hubs.values():
@@ -197,7 +201,8 @@ def _root_problems(ledger: Ledger, minutes: dict[tuple[str, Instant], list[Recor
             if first_root != root:
                 yield f"{root.hub} {root.from_}: two roots for one minute"
 
-    for hub_name, minute in sorted(logged.keys() | minutes.keys()):
+    in_period = {(name, minute) for name, minute in logged if minute_of(start) <= minute < end}
+    for hub_name, minute in sorted(in_period | minutes.keys()):
         root = logged.get((hub_name, minute))
         records = minutes.get((hub_name, minute))
 

@@ -78,7 +78,7 @@ def report(
     document: dict[str, Any] = {"model": model, "act": act, "head": str(ledger.held.head)}
     document |= report_spans(people, times)
     if records:
-        document["replay"] = replay(ledger, read_records(records.read_bytes()))
+        document["replay"] = replay(ledger, read_records(records.read_bytes()), start, end)
     return document
 
 

@@ -153,7 +153,7 @@ def report(start: str, end: str, home: Home, log: str | None, **options: Any) ->
     """Report from the log who could use a model between two times, and why.
 
     With --records, each decision of a hub is computed again and compared with the Merkle root that the hub
-    logged. Exits with status 1 if anything differs.
+    logged. Exits with status 1 if anything differs, or if records of the period are missing.
     """
     document = access.report(home, log, start=Instant.parse(start), end=Instant.parse(end), **options)
     lines = [
