@@ -2,13 +2,15 @@
 
 import json
 import re
+import time
 
 import pytest
 from tests.access.test_lists import LISTS
 from tests.manual import section
 from tests.pages.reader import DOCS
+from tests.waiting import wait_until
 
-from mythos.units import Instant
+from mythos.operations.access import fetch_ledger
 
 pytestmark = pytest.mark.slow
 
@@ -69,21 +71,31 @@ def test_a_model_is_described_corrected_and_given_up(reader):
     assert "the hub is closed" in reader.read("dossier/dossier.html")
 
 
+def logged_minute(home, request):
+    """Return the file with a request's decision and its root, or None while the log lacks that root."""
+    time.sleep(1)  # leaves the processor to the hub
+    for root in fetch_ledger(home, None, decisions=True).hubs["host"].roots:
+        records = home.path / f"host/directives/decisions/{root.from_.micros:020d}.records"
+        if request in records.read_text():
+            return records, root
+    return None
+
+
 @pytest.mark.page("owner/restrict-access.md")
 def test_a_directive_is_issued_proven_and_rehearsed(reader):
     reader.save("persons.jsonl", "entities.jsonl", "order.yaml", ".mythos/mythos.toml")
     reader.configure(port=reader.port)
     reader.type("sed -i s/SmolLM2-135M-Instruct/my-model/ order.yaml")
     reader.type(UP)
-    start = Instant.now()
     assert "green" in reader.follow(until="access prove")
 
     answer = reader.ask()
-    reader.type(UP)  # a hub that stops closes the minute's file
-    files = reader.home.path.glob("host/directives/decisions/*")
-    [records] = [path for path in files if answer.encode() in path.read_bytes()]
-    reader.values |= {" T1": f" {start}", " T2": f" {Instant.now()}", "MODEL": "my-model"}
+    records, root = wait_until(lambda: logged_minute(reader.home, answer), seconds=300)
+    reader.values |= {" T1": f" {root.from_}", " T2": f" {root.until}", "MODEL": "my-model"}
     reader.values |= {"MINUTE_FILE": records, "REQUEST_ID": answer}
+    assert "as logged" in reader.follow(until="access report")
+    assert f"{root.count} decisions replayed, 0 differ" in reader.follow(until="directive drill")
+
     assert "wrongly cut 0, wrongly served 0" in reader.follow()
 
 
