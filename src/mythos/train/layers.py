@@ -11,7 +11,7 @@ the model that has no weights: first as a module, which costs fewer operations, 
 from __future__ import annotations
 
 import copy
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Any, Final
@@ -72,10 +72,11 @@ def choose_layers(base: Base) -> Layers:
     """
     matrices = matrices_of(base.model)
     lost = _lost_in_export(base, matrices)
+    shared = _shared_in(base.model)
 
     by_kind: dict[tuple[str, type], list[str]] = defaultdict(list)
     for name in matrices:
-        if name not in lost:
+        if name not in lost and name not in shared:
             by_kind[kind_of(name), type(base.model.get_submodule(module_of(name)))].append(name)
 
     modules: list[str] = []
@@ -92,6 +93,13 @@ def choose_layers(base: Base) -> Layers:
         advice = _USE_A_FOLDER if lost else "Train every weight instead, with --full."
         raise InputError("the base has no layer that LoRA can train and Mythos can write back", advice=advice)
     return Layers(_shortened(modules, base.model), tuple(parameters))
+
+
+def _shared_in(model: Any) -> set[str]:
+    """Name the tensors that several layers share. Merging would give each layer the changes of all."""
+    parameters = dict(model.named_parameters(remove_duplicate=False))
+    uses = Counter(parameters.values())
+    return {name for name, parameter in parameters.items() if uses[parameter] > 1}
 
 
 def _adapts_only(name: str, layers: Layers, model: Any) -> bool:
