@@ -10,6 +10,7 @@ import gguf
 import torch
 import transformers
 from peft import PeftModel
+from safetensors.torch import load_file, save_file
 
 from mythos.errors import InputError
 from mythos.evidence.predicates import TrainingCompute
@@ -39,17 +40,32 @@ ARCHITECTURES = {
     "llama4_text": {"num_local_experts": 4},  # Its router is a linear layer that returns a pair.
     "gpt2": {},
 }  # fmt: skip
+ONE_BLOCK_TWICE = {
+    "num_hidden_layers": 4, "layers_block_type": ["mamba", "hybrid", "mamba", "hybrid"], "n_mamba_heads": 2,
+    "mamba_d_state": 4, "chunk_size": 8, "use_mamba_kernels": False, "adapter_rank": 4,
+}  # fmt: skip
+IMAGE_ENCODER = {
+    "depth": 1,
+    "hidden_size": 16,
+    "intermediate_size": 16,
+    "num_heads": 2,
+    "out_hidden_size": 32,
+}
 
 
 @pytest.fixture
 def folder_of(base_file, tmp_path):
-    def build(model_type):
+    def build(model_type, keys=None, with_images=False):
         tokenizer = transformers.AutoTokenizer.from_pretrained(base_file.parent / "hf")
-        keys = SMALL | ARCHITECTURES[model_type] | {"vocab_size": len(tokenizer)}
-        config = transformers.AutoConfig.for_model(model_type, **keys)
+        keys = SMALL | (keys or ARCHITECTURES[model_type]) | {"vocab_size": len(tokenizer)}
+        maker = transformers.AutoModelForCausalLM
+        if with_images:
+            keys = {"text_config": keys, "vision_config": IMAGE_ENCODER}
+            maker = transformers.AutoModelForImageTextToText
 
         torch.manual_seed(0)
-        transformers.AutoModelForCausalLM.from_config(config).save_pretrained(tmp_path / "base")
+        model = maker.from_config(transformers.AutoConfig.for_model(model_type, **keys))
+        model.save_pretrained(tmp_path / "base")
         tokenizer.save_pretrained(tmp_path / "base")
         return tmp_path / "base"
 
@@ -89,6 +105,31 @@ def test_every_matrix_is_trained_or_named_and_the_export_is_what_was_trained(
 
     merged = merge_adapter(load_base(base), adapted.adapter, tmp_path / "merged", name="regional")
     assert identify(merged).root == adapted.weights
+
+
+def test_a_matrix_that_layers_share_is_left_alone(folder_of, corpus, tmp_path):
+    base = folder_of("zamba2", ONE_BLOCK_TWICE)
+    notes = []
+    adapted = adapt(load_base(base), corpus, tmp_path / "run", SETTINGS, listener=Listener(say=notes.append))
+
+    assert "shared_transformer.self_attn.q_proj" in notes[0].partition("leaves alone")[2]
+    assert torch.allclose(logits(base, adapted.adapter), logits(adapted.path), atol=1e-5)
+
+
+def test_a_lost_image_encoder_is_named_and_renamed_tensors_are_not_rounded(folder_of, corpus, tmp_path):
+    base = folder_of("qwen3_5_moe", ARCHITECTURES["qwen3_5_moe_text"], with_images=True)
+    tensors = load_file(base / "model.safetensors")
+    published = {name: tensor if "A_log" in name else tensor.bfloat16() for name, tensor in tensors.items()}
+    save_file(published, base / "model.safetensors", {"format": "pt"})
+
+    notes = []
+    adapted = adapt(load_base(base), corpus, tmp_path / "run", SETTINGS, listener=Listener(say=notes.append))
+    assert "without the base's encoders of images" in notes[1]
+
+    exported = load_file(adapted.path / "model.safetensors").values()
+    [decay] = [tensor for tensor in published.values() if tensor.dtype == torch.float32]
+    [kept] = [tensor for tensor in exported if tensor.dtype == torch.float32]
+    assert kept.equal(decay)
 
 
 @pytest.mark.parametrize("model_type", ["qwen3_5_moe_text", "glm4_moe"])

@@ -37,7 +37,7 @@ from mythos.evidence.predicates import Derivation, Evaluation, TrainingCompute, 
 from mythos.evidence.predicates.weights import Parent, Result
 from mythos.model.convert import export_outlook
 from mythos.regimes import Pack
-from mythos.train.base import Base, CausalNet
+from mythos.train.base import Base, CausalNet, describe_dropped
 from mythos.train.config import DataConfig, Rates, RunConfig, check_name, check_schedule, refuse_out_of_bounds
 from mythos.train.documents import Corpus, Document, Feed, Rows
 from mythos.train.evaluate import bits_per_byte, text_loss
@@ -192,6 +192,9 @@ def adapt(
         inner = base.model
         require_exportable(base, dict(inner.named_parameters()))
         base.changed.update(inner.state_dict())
+
+    if dropped := describe_dropped(base):
+        listener.say(dropped)
 
     causal = CausalNet(inner)
     for name, entries in modification_limits(settings.digest, base.weights, None, known, law=law).items():

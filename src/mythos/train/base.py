@@ -20,7 +20,7 @@ import transformers
 from torch import Tensor, nn
 
 from mythos.errors import DigestError, InputError
-from mythos.model.folder import open_folder
+from mythos.model.folder import open_folder, read_object
 from mythos.train.documents import Document, Tokens
 from mythos.train.preference import Pairs
 from mythos.units import Digest
@@ -34,7 +34,7 @@ class Base:
     """An open-weight model, ready to be trained on.
 
     Attributes:
-        dtypes: those of a folder's stored tensors.
+        dtypes: those of a folder's stored tensors, also under the names that they have in `model`.
         changed: the tensors of `model` that training has changed, so that `weights` no longer names them.
     """
 
@@ -103,12 +103,7 @@ class Base:
         """Convert a model that was trained from this folder back to the folder's number formats."""
         for name, tensor in trained.state_dict(keep_vars=True).items():
             if self.dtypes and tensor.is_floating_point():
-                # Transformers renames some tensors when it loads them.
-                tensor.data = tensor.data.to(self.dtypes.get(name) or self._usual_dtype)
-
-    @property
-    def _usual_dtype(self) -> torch.dtype:
-        return Counter(self.dtypes.values()).most_common(1)[0][0]
+                tensor.data = tensor.data.to(self.dtypes.get(name) or _most_common(self.dtypes))
 
     def _prompt(self, document: Document) -> str:
         """The messages before the answer, rendered with the base's chat template."""
@@ -173,4 +168,34 @@ def load_base(path: Path, weights: Digest | None = None) -> Base:
         model: Any = transformers.AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32, **options)
         options.pop("config", None)
         tokenizer: Any = transformers.AutoTokenizer.from_pretrained(folder, **options)
+
+    if dtypes:
+        dtypes |= _dtypes_of_renamed(model, dtypes)
     return Base(path, weights or identify(path).root, model, tokenizer, dtypes)
+
+
+def describe_dropped(base: Base) -> str:
+    """Say that Transformers has loaded only the language model of a larger one. Empty if it has not."""
+    if base.path.is_file():
+        return ""
+
+    stored = read_object(base.path / "config.json")
+    if "text_config" not in stored or stored.get("model_type") == base.model.config.model_type:
+        return ""
+    return "The result is the language model alone, without the base's encoders of images or sound."
+
+
+def _dtypes_of_renamed(model: nn.Module, stored: Mapping[str, torch.dtype]) -> dict[str, torch.dtype]:
+    """Give each tensor that Transformers renamed the folder's usual format, unless that would round it."""
+    usual = _most_common(stored)
+
+    dtypes: dict[str, torch.dtype] = {}
+    for name, tensor in model.state_dict().items():
+        if name not in stored and tensor.is_floating_point():
+            is_exact = tensor.to(usual).to(tensor.dtype).equal(tensor)
+            dtypes[name] = usual if is_exact else torch.float32
+    return dtypes
+
+
+def _most_common(dtypes: Mapping[str, torch.dtype]) -> torch.dtype:
+    return Counter(dtypes.values()).most_common(1)[0][0]
