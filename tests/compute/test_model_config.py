@@ -117,6 +117,12 @@ def test_what_transformers_cannot_count_is_refused_with_the_reason(
         estimated(written_by_transformers("olmoe", num_hidden_layers=2) | change)
 
 
+@pytest.mark.slow
+def test_layers_that_run_several_times_are_not_counted_as_one_pass(estimated, written_by_transformers):
+    with pytest.raises(InputError, match=r"several times.*active_params"):
+        estimated(written_by_transformers("hrm_text"))
+
+
 def test_all_parameters_are_counted_only_with_a_warning():
     assert "active_params" in estimate({"params": "235e9"}, 1, "6nd").caveats[0]
 

@@ -56,6 +56,9 @@ def _count(document: Mapping[str, Any]) -> ParameterCount:
     with quietly():
         config_class, keys = language_model_in(document)
         model = build_empty(config_class, keys)
+        if hasattr(model.config, "H_cycles"):
+            raise InputError("a token passes through its layers several times, and each pass counts")
+
         active = _active_in(model)
         defaults = _assumed(config_class, keys, active)
 
