@@ -107,6 +107,17 @@ def test_mending_lets_the_witness_sign_the_present_and_forgets_no_head(home: Hom
     assert ask(home, int(time.time()) + 2) == 422
 
 
+def test_a_torn_witnessed_head_hides_no_other_signed_time_and_stops_no_mending(home: Home) -> None:
+    home.policy.write_text(f"log {_key(home, 'log').verify_key}\nquorum none\n")
+    write_private(home.log / "witnessed", b"log\n1")
+
+    with pytest.raises(ClockError, match="2 days 0 hours behind"):
+        check_clock(home)
+
+    run(home, "--mend")
+    assert check_clock(home) == ""
+
+
 def test_nothing_is_taken_back_while_the_log_runs(home: Home) -> None:
     with closing(Log.open(home.log, _key(home, "log"), policy=None)) as log:
         done = CliRunner().invoke(cli, ["clock", "--mend", "--home", str(home.path)])

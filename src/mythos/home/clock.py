@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from mythos._base.files import lock
-from mythos.errors import ClockError, InputError
+from mythos.errors import ClockError, EvidenceError, InputError
 from mythos.evidence.clock import span
 from mythos.evidence.note import Note
 from mythos.evidence.policy import Policy
@@ -34,13 +34,21 @@ def last_signed(home: Home) -> Instant | None:
     for witness in _witnesses(home):
         with witness as opened:
             seconds.append(opened.latest)
-    head = home.path / "log" / "witnessed"
-    if head.exists() and home.policy.exists():
+    head = _witnessed_head(home)
+    if head is not None and home.policy.exists():
         witness_keys = Policy.parse(home.policy.read_bytes()).witnesses.values()
-        cosignatures = Note.parse(head.read_bytes()).verified(witness_keys)
+        cosignatures = head.verified(witness_keys)
         times = sorted(signature.time for signature in cosignatures)
         seconds += times[:-1] or times  # one other party's fast clock must not stop this home
     return Instant(max(seconds) * _MICROS) if any(seconds) else None
+
+
+def _witnessed_head(home: Home) -> Note | None:
+    """Return None if the file is missing or torn. The log writes it again from its database."""
+    try:
+        return Note.parse((home.path / "log" / "witnessed").read_bytes())
+    except (FileNotFoundError, EvidenceError):
+        return None
 
 
 def check_clock(home: Home, *, wait: float = WAIT) -> str:
