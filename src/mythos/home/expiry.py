@@ -104,7 +104,7 @@ def _renewal_of(path: Path, certificate: x509.Certificate) -> str:
     if os.statvfs(path.parent).f_flag & os.ST_RDONLY:
         return (
             f"Mythos cannot renew it, because {path.parent} is read-only. Make that folder writable. On "
-            "Kubernetes, upgrade to the chart of this release, which renews it outside the Secret."
+            "Kubernetes, restart the pods with the chart of this release, which renews it outside the Secret."
         )
 
     if error := disk_error(path.parent, "the folder"):
