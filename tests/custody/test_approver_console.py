@@ -326,7 +326,6 @@ def test_without_the_log_a_grant_is_still_revoked(estate):
 
 @pytest.mark.slow
 @pytest.mark.skipif(CHROMIUM is None, reason="browser missing: chromium")
-@pytest.mark.slow
 def test_one_command_and_a_browser_are_enough(estate, tmp_path):
     """Approve, decline and revoke by clicking; axe looks at every page on the way."""
     link = estate.home("ministry").party("approver-b") / "console.link"

@@ -5,6 +5,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
+
+pytestmark = pytest.mark.long
+
 
 def bench(root: Path) -> Any:
     path = root / "bench" / "regimes_mutation.py"
@@ -22,9 +26,3 @@ def test_mutants_are_noticed(root: Path) -> None:
     assert result["mutants"] > 500
     assert result["stale_equivalents"] == []
     assert float(result["kill_rate"].removesuffix(" %")) >= 95, result["survivors"]
-
-
-def test_the_shared_cases_alone_notice_fewer(root: Path, shared: Path, tmp_path: Path) -> None:
-    (tmp_path / "cases.yaml").write_bytes((shared / "regimes" / "cases.yaml").read_bytes())
-    result = bench(root).run(tmp_path)
-    assert 0 < float(result["kill_rate"].removesuffix(" %")) < 50

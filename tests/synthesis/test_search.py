@@ -105,6 +105,7 @@ def test_a_word_that_sudachi_cuts_in_two_ways_is_found() -> None:
     assert Index.of(held, dictionary=True).search(question)
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not VECTORS.exists(), reason="shared folder missing: TAT-QA and JSQuAD")
 @pytest.mark.parametrize(
     ("name", "dictionary", "least"),
