@@ -12,7 +12,7 @@ from mythos.evidence.predicates.regimes import Determination as LoggedDeterminat
 from mythos.evidence.predicates.regimes import Finding as LoggedFinding
 from mythos.evidence.predicates.regimes import Leg as LoggedLeg
 from mythos.regimes.determine import Bar, Determination, Leg, bars
-from mythos.regimes.evaluation import Finding
+from mythos.regimes.evaluation import Finding, Line
 from mythos.regimes.verdict import Verdict
 from mythos.units import Digest, Instant
 
@@ -96,7 +96,22 @@ def _finding_as_json(finding: Finding) -> dict[str, Any]:
         "directive": instrument.directive,
         "verified_to": str(instrument.verified_to),
         "user": instrument.user,
-        "trace": [{**asdict(line), "terms": dict(line.terms)} for line in finding.trace],
+        "trace": [_line_as_json(line) for line in finding.trace],
+    }
+
+
+def _line_as_json(line: Line) -> dict[str, Any]:
+    """A determination has over a thousand lines, and `asdict` would make a deep copy of each."""
+    return {
+        "clause": line.clause,
+        "fact": line.fact,
+        "saw": line.saw,
+        "comparator": line.comparator,
+        "value": line.value,
+        "words": line.words,
+        "cite": line.cite,
+        "held": line.held,
+        "terms": dict(line.terms),
     }
 
 
