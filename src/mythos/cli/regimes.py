@@ -121,8 +121,6 @@ def determine(
     mythos regimes determine facts.yaml --on 2026-11-23 --append --weights sha256:… --name my-model
     """
     from mythos.errors import InputError
-    from mythos.evidence.statement import Subject
-    from mythos.home import names
     from mythos.home.law import law_of
     from mythos.operations import regimes
     from mythos.units import Instant
@@ -131,6 +129,8 @@ def determine(
     pack = law_of(actor.home, folder)
     question = regimes.read_question(facts, route)
     if append:
+        from mythos.evidence.statement import Subject
+        from mythos.home import names
         from mythos.operations.regimes.model_compute import known_to_owner, record_if_verifiable
 
         if weights is None or name is None:

@@ -139,5 +139,11 @@ def act(body: dict[str, Any], legs: Sequence[Leg], now: Instant) -> LoggedDeterm
 
 def verdict_of(body: dict[str, Any]) -> Verdict:
     """Give the verdict of a determination's document, whichever release wrote it."""
-    completed = {"coverage": (), "embargoes": (), **body}  # early releases wrote neither
-    return Verdict.of(act(completed, legs=(), now=Instant.now()))
+    # Early releases wrote neither of these.
+    coverage = tuple(Coverage(**entry) for entry in body.get("coverage", ()))
+    embargoes = tuple(body.get("embargoes", ()))
+
+    outcomes = tuple((rule["id"], rule["outcome"]) for rule in body["instruments"])
+    review = tuple(body["review"])
+    needs = tuple(body["needs"])
+    return Verdict(body["date"], coverage or None, body["barred"], outcomes, embargoes, review, needs)
