@@ -6,9 +6,17 @@ from hashlib import sha256
 import pytest
 
 from mythos.errors import InputError
-from mythos.evidence.estate import Holder, first_root, in_format_2, next_root, with_platform, with_successor
+from mythos.evidence.estate import (
+    Holder,
+    first_root,
+    in_format_2,
+    next_root,
+    policy_text,
+    with_platform,
+    with_successor,
+)
 from mythos.evidence.note import COSIGNATURE, SigningKey
-from mythos.evidence.policy import Trust
+from mythos.evidence.policy import Policy, Trust
 from mythos.evidence.predicates import HpkeKey, TrustRoot
 from mythos.evidence.roles import FURTHER_ROLES, ROLES
 from mythos.units import Instant
@@ -29,6 +37,13 @@ ROOT = first_root(
     now=NOW,
 )
 CLINIC = Holder(key("data-holder").verify_key, "Clinic", HpkeKey("suite", "AAAA"))
+
+
+def test_the_policy_of_a_log_with_one_witness_needs_that_witness():
+    policy = Policy.parse(policy_text(ROOT))
+
+    assert policy.met(list(policy.witnesses.values()))
+    assert not policy.met([])
 
 
 def test_a_new_key_holds_the_roles_it_is_given_and_the_others_stay() -> None:
