@@ -185,6 +185,10 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Files with a long or a slow test come first, so that no worker is left alone at the end."""
     long_files = {item.path for item in items if tier_of(item) == "long"}
     slow_files = {item.path for item in items if tier_of(item) != "quick"}
+
+    # These slow files take ten minutes each.
+    long_files |= {ROOT / "tests/released/test_home.py", ROOT / "tests/hub/test_sandbox.py"}
+
     items.sort(key=lambda item: (item.path not in long_files, item.path not in slow_files))
 
 
