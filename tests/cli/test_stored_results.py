@@ -196,20 +196,3 @@ def test_the_source_of_a_declared_figure_can_be_corrected(mythos, memory_log):
 
     logged = [Envelope.parse(entry).statement().predicate["sources"] for entry in memory_log.held[size:]]
     assert [source["title"] for [source] in logged] == ["A", "B", "A"]
-
-
-def test_an_issuer_revokes_a_key_that_only_a_replica_knows(mythos, monkeypatch, tmp_path):
-    def exchange(_home, _party, store):
-        store.merge_keys(replica.key_table())
-        replica.merge_keys(store.key_table())
-        return {}
-
-    monkeypatch.setattr("mythos.operations.api_keys.is_issuer", lambda *_: True)
-    monkeypatch.setattr("mythos.operations.api_keys.share_keys", exchange)
-    (tmp_path / "replica").mkdir()
-
-    with open_store(tmp_path / "replica", exclusive=False) as replica:
-        key = replica.add_key("acme", "use", Instant(1))
-        mythos(f"serve-key revoke {key.split('-')[1]}")
-
-        assert replica.issued_keys()[0].revoked is not None

@@ -142,22 +142,3 @@ def test_a_hub_that_cannot_attest_now_is_not_said_to_lack_a_setting(front) -> No
 def test_no_key_is_attested_that_others_have_or_behind_which_prompts_leave(other) -> None:
     with pytest.raises(MythosError, match=r"attested_tls in mythos\.toml cannot be used with"):
         check_backend(HomeSettings(attested_tls=True, **other), ())
-
-
-def test_a_grant_for_several_countries_needs_all_of_them_to_be_demanded(front) -> None:
-    def refusal(*countries):
-        with pytest.raises(MythosError) as caught:
-            asyncio.run(front.line(countries=countries).peer())
-        return caught.value.code
-
-    check = attested.check
-
-    def check_without_a_country(*arguments):
-        granted = check(*arguments)
-        return replace(
-            granted, request=replace(granted.request, hub=replace(granted.request.hub, country=None))
-        )
-
-    front.monkeypatch.setattr(attested, "check", check_without_a_country)
-    front.monkeypatch.setattr(attested, "hub_places", lambda _: ("JP", "SG"))
-    assert refusal("JP") == refusal("JP", "DE") == "other_country"

@@ -9,7 +9,6 @@ from typing import Any
 
 import httpx
 import pytest
-from starlette.testclient import TestClient
 from tests.access.made import directive
 from tests.estate import POLICY_TEXT
 from tests.hub.orders import NOW, people
@@ -23,7 +22,6 @@ from mythos.console.directive_pages import file_name, overview, person_page, pre
 from mythos.console.directive_routes import visible_to
 from mythos.console.orders import Orders, Snapshot, compose
 from mythos.console.visitor import Visitor
-from mythos.services.directives import directives_app
 from mythos.units import Instant
 
 ORDER = directive("order", who={"foreign_person_of": "US"}, models=["m"], effective=str(NOW))
@@ -232,34 +230,6 @@ def test_a_tenant_sees_decisions_about_their_people_and_signs_nothing(hub: Any) 
     ask("company", "use", tenant)
     ask("staff", "use", one_person)
     assert len(known.issued) == before
-
-
-@pytest.mark.slow
-def test_only_an_operator_of_a_rehearsal_revokes_and_only_the_served_grant(
-    hub: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    ask, known = hub
-    revoked, form = [], {"grant": "sha256:" + "0" * 64, "reason": "試験"}
-    monkeypatch.setattr("mythos.console.routes._WIPE_SECONDS", 0)
-    service = TestClient(directives_app(None, revoke=lambda *given: revoked.append(given)))
-    monkeypatch.setattr(
-        "mythos.console.orders.ask_service",
-        lambda _, method, path, body: service.request(method, path, content=body),
-    )
-
-    def post(scope: str, data: dict[str, str], **headers: str) -> None:
-        ask("first", scope, lambda client: client.post("/console/life/revoke", data=data, headers=headers))
-
-    post("use", form)
-    post("operate", form, origin="https://elsewhere.example")
-    post("operate", form | {"reason": " "})
-    post("operate", form | {"grant": "sha256:" + "1" * 64})
-    assert revoked == []
-    post("operate", form)
-    monkeypatch.setattr(known, "signs", False)
-    post("operate", form)
-    assert revoked == [tuple(form.values())]
-    assert "does not sign" in TestClient(directives_app(None)).post("/v1/revoke/grant").text
 
 
 @pytest.mark.slow

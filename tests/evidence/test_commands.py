@@ -7,7 +7,6 @@ import sys
 import tempfile
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -231,12 +230,3 @@ def test_keys_of_parties_with_custom_names_are_listed(home):
         _run(keys.command, "new", "--as", party, home=home)
     listed = _run(keys.command, "list", home=home)["keys"]
     assert [key["party"] for key in listed] == ["owner", "host", "auditor"]
-
-
-def test_a_witness_is_not_taken_for_a_signing_key(home, monkeypatch):
-    _all_keys(home)
-    signed = Path(_run(trust.command, "init", home=home)["path"]).read_bytes()
-    monkeypatch.setattr("mythos.home.party.Party.follower", lambda *_, **__: SimpleNamespace(update=list))
-    monkeypatch.setattr("mythos.operations.trust.history._logged_roots", lambda _: [(0, signed)])
-    with pytest.raises(InputError, match=r"is a witness.*mythos trust rotate"):
-        _run(trust.command, "add", "witness", "--out", home / "next.json", home=home)

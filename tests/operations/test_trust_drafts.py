@@ -186,7 +186,7 @@ def test_a_known_key_gains_a_role_and_keeps_its_details(owner):
     [
         ("host", {}, "no role"),
         ("host", {"roles": ["hub"], "country": "JP"}, "--country needs"),
-        ("host-witness", {"roles": ["hub"]}, "is a witness"),
+        ("host-witness", {"roles": ["hub"]}, "is a witness.*mythos trust rotate"),
         ("hos", {"roles": ["hub"]}, "0 keys"),
     ],
 )
