@@ -7,10 +7,13 @@ from click.testing import CliRunner
 from tests import estate
 from tests.estate import KEYS, first_entry
 
+from mythos._base.files import private_folder, write_private
 from mythos.access.ledger import Ledger, status
 from mythos.cli import cli
 from mythos.errors import EvidenceError
+from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import DecisionRoot
+from mythos.home.layout import Home
 from mythos.units import Digest
 
 from . import acts
@@ -192,9 +195,17 @@ def test_the_status_names_the_directive_that_supersedes_first(monkeypatch, tmp_p
     ]
     entries = [*map(acts.leaf, (A, *later, directive("b", supersedes=["withdrawn"])))]
     assert covered(*entries, name="soon")["superseded"] is None
-    monkeypatch.setattr("mythos.operations.directives.status", lambda *_: covered(*entries))
-    said = CliRunner().invoke(cli, ["directive", "status", "a", "--home", str(tmp_path)]).stdout
-    assert "superseded by soon from 2026-06-15T00:00:00Z" in said
+
+    home = Home(tmp_path / "home")
+    write_private(private_folder(home.path) / home.policy.name, estate.POLICY_TEXT.encode())
+    log = estate.MemoryLog([first_entry(acts.ROOT), *entries])
+    for name in ("status", "checkpoint", "entries"):
+        monkeypatch.setattr(LogClient, name, getattr(log, name))
+
+    done = CliRunner().invoke(
+        cli, ["directive", "status", "a", "--home", str(home.path)], catch_exceptions=False
+    )
+    assert "superseded by soon from 2026-06-15T00:00:00Z" in done.stdout
 
 
 @pytest.mark.parametrize(("signer", "state"), [("host", "green"), ("owner", "red")])

@@ -148,16 +148,19 @@ def test_a_sign_in_restores_only_its_own_withdrawn_facts(tmp_path: Path) -> None
     assert [people.persons[name].facts.citizenships for name in ids] == [None, ("JP",)]
 
 
-def test_the_persons_file_is_rewritten_under_a_lock(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    attempts = []
+def test_the_persons_file_is_rewritten_under_a_lock(tmp_path, monkeypatch):
+    rename = os.replace
+    locked = set()
 
-    def save(path: Path, _person: object) -> None:
-        other = os.open(path.parent, os.O_RDONLY)
-        with pytest.raises(BlockingIOError):
+    def rename_and_try_the_lock(source, target):
+        other = os.open(tmp_path, os.O_RDONLY)
+        try:
             fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            locked.add(Path(target).name)
         os.close(other)
-        attempts.append(path.name)
+        rename(source, target)
 
-    monkeypatch.setattr("mythos.operations.tokens._save_person", save)
+    monkeypatch.setattr(os, "replace", rename_and_try_the_lock)
     accept(tmp_path, fresh())
-    assert attempts == ["persons.jsonl"]
+    assert locked == {"persons.jsonl"}

@@ -11,11 +11,10 @@ from tests.estate import ZERO
 from mythos.approvals.app import Console
 from mythos.custody import request_digest
 from mythos.custody.approval import read_request
-from mythos.errors import InputError
 from mythos.evidence.oversight import DRIFT
 from mythos.evidence.predicates import Incident, Revocation
+from mythos.home.law import law_file
 from mythos.operations import inbox
-from mythos.operations.regimes import thresholds
 
 
 @pytest.fixture(scope="module")
@@ -69,20 +68,14 @@ def test_a_revocation_needs_a_reason(issued, browser, form):
     assert "revocation needs a reason" in response.text
 
 
-@pytest.mark.parametrize("page", ["", "grant/{}"])
-def test_a_crossed_threshold_is_shown_in_the_visitors_language(issued, browser, monkeypatch, page):
-    monkeypatch.setattr(thresholds, "crossed", lambda *_: SimpleNamespace(text="crossed in {}".format))
+def test_a_grant_stays_revocable_if_the_installed_law_cannot_be_read(issued, browser):
+    law = law_file(issued.party.home)
+    law.write_text("damaged")
+    page = browser.get(f"grant/{issued.grant.hex}").text
+    law.unlink()
 
-    assert "crossed in ja" in browser.get(page.format(issued.grant.hex), params={"language": "ja"}).text
-
-
-def test_a_grant_stays_revocable_if_its_thresholds_cannot_be_read(issued, browser, monkeypatch):
-    def crossed(*_):
-        raise InputError("damaged")
-
-    monkeypatch.setattr(thresholds, "crossed", crossed)
-
-    assert f"/link/revoke/{issued.grant.hex}" in browser.get(f"grant/{issued.grant.hex}").text
+    assert "The check failed" in page
+    assert f"/link/revoke/{issued.grant.hex}" in page
 
 
 def test_behind_a_sign_in_no_page_opens_without_an_official(issued):

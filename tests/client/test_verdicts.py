@@ -7,7 +7,6 @@
 
 import base64
 import contextlib
-import functools
 import json
 import random
 import re
@@ -73,11 +72,8 @@ def recorded(hub):
 
 
 @pytest.fixture
-def verdict(log, monkeypatch):
-    """Judge, checking each receipt's signatures once. A lie gives its code."""
-    verify = verdicts.VerifiedReceipt
-    once = functools.cache(lambda data, request: verify(data, log.policy, request))
-    monkeypatch.setattr(verdicts, "VerifiedReceipt", lambda data, _policy, request: once(data, request))
+def verdict(log):
+    """Judge an exchange by its receipt. A lie gives its code."""
 
     def reach(exchange, receipt, **changes):
         try:

@@ -9,12 +9,16 @@ from typing import Any
 
 import pytest
 from click.testing import CliRunner
+from tests.estate import KEYS, MemoryLog
 
+from mythos._base.files import write_private
 from mythos.cli import compute
 from mythos.compute import Counts, Ledger, Work
 from mythos.errors import InputError, MythosError
-from mythos.evidence import Appended, Envelope, SigningKey
+from mythos.evidence import Envelope, SigningKey
+from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import TrainingCompute
+from mythos.home.layout import Home
 from mythos.units import Digest
 
 from .family import Family, weights
@@ -99,29 +103,19 @@ def test_hardware() -> None:
 
 
 @pytest.fixture
-def sent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, bytes]]:
-    """What would have gone to the log, with its key."""
-    keys = tmp_path / "home" / "owner" / "keys"
-    keys.mkdir(parents=True, mode=0o700)
-    (tmp_path / "home").chmod(0o700)
-    (tmp_path / "home" / "owner").chmod(0o700)
-    (keys / "owner.key").write_text(SigningKey.generate("owner").to_text())
-    (keys / "owner.key").chmod(0o600)
-    found: list[tuple[str, bytes]] = []
-
-    def act_once(_home: object, _party: str, _log: str | None, key: str, make: Any, **_: object) -> Appended:
-        found.append((key, make()))
-        return Appended(len(found) - 1, b"", len(found))
-
-    monkeypatch.setattr("mythos.home.party.act_once", act_once)
-    return found
+def sent(tmp_path, monkeypatch):
+    """The entries of a log that answers at every address."""
+    write_private(Home(tmp_path / "home").key("owner"), KEYS["owner"].to_text().encode())
+    log = MemoryLog([])
+    monkeypatch.setattr(LogClient, "append", log.append)
+    return log.held
 
 
-def statement(sent: list[tuple[str, bytes]]) -> TrainingCompute:
-    return TrainingCompute.of(Envelope.parse(sent[-1][1]).statement())
+def statement(sent):
+    return TrainingCompute.of(Envelope.parse(sent[-1]).statement())
 
 
-def test_declare_what_was_published(tmp_path: Path, sent: list[tuple[str, bytes]]) -> None:
+def test_declare_what_was_published(tmp_path: Path, sent: list[bytes]) -> None:
     model = str(weights("smollm2"))
     home = ("--weights", model, "--name", "SmolLM2", "--home", str(tmp_path / "home"))
     found = answer("declare", "--preset", "smollm2", *home)
@@ -134,18 +128,18 @@ def test_declare_what_was_published(tmp_path: Path, sent: list[tuple[str, bytes]
     )
     again = answer("declare", "--preset", "smollm2", *home)
     assert again["flop"] == found["flop"]
-    assert sent[0][0] == sent[1][0], "the same act has the same key"
+    assert (again["index"], len(sent)) == (0, 1), "the same declaration is logged once"
     cited = ("--source", "A paper|https://example.org/paper|2026-01-02")
     answer("declare", "--params", "1e9", "--tokens", "2e10", *cited, *home)
     assert statement(sent).model_flop == 6 * 10**9 * 2 * 10**10
 
 
-def test_unknown_is_said_and_logs_nothing(sent: list[tuple[str, bytes]]) -> None:
+def test_unknown_is_said_and_logs_nothing(sent: list[bytes]) -> None:
     found = answer("declare", "--unknown", "--weights", str(weights("x")), "--name", "x")
     assert (found["flop"], found["method"], found["index"], sent) == (None, "unknown", None, [])
 
 
-def test_declare_what_a_ledger_counted(tmp_path: Path, sent: list[tuple[str, bytes]]) -> None:
+def test_declare_what_a_ledger_counted(tmp_path: Path, sent: list[bytes]) -> None:
     path = tmp_path / "run.ledger"
     with Ledger.create(path, run="r") as ledger:
         ledger.append(
@@ -191,9 +185,7 @@ def test_ledgers_are_checked_and_added(tmp_path: Path) -> None:
         answer("ledger", str(tmp_path / "r0"), str(tmp_path / "r0"))
 
 
-def test_a_rank_without_a_ledger_is_said_and_never_declared_whole(
-    tmp_path: Path, sent: list[tuple[str, bytes]]
-) -> None:
+def test_a_rank_without_a_ledger_is_said_and_never_declared_whole(tmp_path: Path, sent: list[bytes]) -> None:
     paths = [str(tmp_path / f"r{rank}") for rank in (0, 1)]
     for rank, path in enumerate(paths):
         with Ledger.create(Path(path), run="r", rank=rank, world=2) as ledger:
@@ -297,7 +289,7 @@ def test_people_get_lines(tmp_path: Path) -> None:
     assert f"needed: training compute of {weights('nobody')}" in done.stdout
 
 
-def test_a_trainers_log_is_declared_as_a_formula(tmp_path: Path, sent: list[tuple[str, bytes]]) -> None:
+def test_a_trainers_log_is_declared_as_a_formula(tmp_path: Path, sent: list[bytes]) -> None:
     log = tmp_path / "slurm.out"
     log.write_text("[step=8/8,epoch=1]\n throughput/total petaflops=2.500\n throughput/total tokens=4,096\n")
     found = answer("import", str(log))
@@ -313,7 +305,7 @@ def test_a_trainers_log_is_declared_as_a_formula(tmp_path: Path, sent: list[tupl
     assert (said.method, said.convention, said.model_flop) == ("formula", "olmo-core-log", 25 * 10**14)
     assert (said.uncertainty_percent, said.record_digest) == ("0.02", Digest.of(log.read_bytes()))
     answer("declare", "--import", str(log), "--step", "4", *home)
-    assert (statement(sent).tokens, sent[0][0] != sent[1][0]) == (2048, True)
+    assert (statement(sent).tokens, len(sent)) == (2048, 2)
     with pytest.raises(InputError, match="only to --import"):
         answer("declare", "--preset", "smollm2", "--step", "4", *home)
 

@@ -1,17 +1,23 @@
 """The case of the first page: judged by the real rules, in two languages, whatever a visitor sends."""
 
 import html
+import json
 import re
 from datetime import date
-from unittest.mock import MagicMock
+from types import SimpleNamespace
 
 import pytest
+from tests.estate import Notes
 
+from mythos._base.files import private_folder, write_private
+from mythos._base.http import Peer
 from mythos.console.case import DATA, Case, impacts, judge
 from mythos.console.case_compute import law_on
 from mythos.console.case_page import case_page
 from mythos.console.visitor import Visitor
+from mythos.home.layout import Home
 from mythos.operations.up.case import show_case
+from mythos.operations.up.journal import Journal
 from mythos.regimes import shipped
 from mythos.units import Instant
 
@@ -101,13 +107,19 @@ def test_what_a_visitor_sends_is_never_markup_and_never_breaks_it() -> None:
     assert "alert(1)" not in page(**{hostile: hostile})
 
 
-def test_a_restart_leaves_a_signed_order_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
-    life, live = MagicMock(), MagicMock(keys={person["id"]: person["id"] for person in DATA["people"]})
-    monkeypatch.setattr("mythos.operations.up.case.Live.read", lambda *_: live)
-    monkeypatch.setattr("mythos.operations.up.case._is_served", lambda _port, key: key != "researcher")
-    show_case(life, 0)
-    live.give.assert_not_called()
-    assert "It refuses: Researcher." in life.say.call_args.args[0]
+def test_a_restart_leaves_a_signed_order_in_force(tmp_path, monkeypatch):
+    def answer(_peer, _method, path, _body, *, headers=None):
+        assert path == "/v1/chat/completions", "only the hub is asked, and no order is signed"
+        return SimpleNamespace(status=451 if headers["Authorization"] == "Bearer researcher" else 200)
+
+    journal = Journal.of(Home(private_folder(tmp_path / "home")), Notes())
+    journal.notes["serving"] = {"name": "model"}
+    keys = {person["id"]: person["id"] for person in DATA["people"]}
+    write_private(private_folder(journal.home.path / "case") / "keys.json", json.dumps(keys).encode())
+    monkeypatch.setattr(Peer, "request", answer)
+
+    show_case(journal, 8642)
+    assert "It refuses: Researcher." in journal.progress.read()
 
 
 def demanded(language: str = "en", **query: str) -> str:

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 from tests.access.made import directive
+from tests.console.test_ask_page import CATALOG
 from tests.console.visiting import CLOSED, OPEN, ORDER, keys, says, site
 from tests.hub.orders import NOW, people
 
@@ -63,16 +64,14 @@ def test_an_answer_without_a_chart_gets_no_content(site):
     assert site.visit("tenant", "POST /console/ask/chart").status_code == 204
 
 
-def test_the_example_questions_are_the_visitors_own(site, monkeypatch):
-    def examples(folder, person, language, _today):
-        if folder == "wages":
-            raise LogError("not listed")
-        return [f"{folder} of {person} in {language}"]
+def test_the_example_questions_are_the_visitors_own(site, tmp_path):
+    for name, person in (("sales", "company"), ("wages", "somebody-else")):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "catalog.yaml").write_text(CATALOG.replace("aoi", person), encoding="utf-8")
+        site.parts.desk.data[name] = SimpleNamespace(folder=tmp_path / name)
 
-    monkeypatch.setattr("mythos.hub.asking.examples.examples", examples)
-    site.parts.desk.data = {name: SimpleNamespace(folder=name) for name in ("sales", "wages")}
     page = seen(site, "/console/ask?language=ja", "tenant")
-    assert "sales of company in ja" in page
+    assert "受注金額" in page
     assert re.findall('<option value="(sales|wages)"', page) == ["sales"]
 
 

@@ -400,6 +400,7 @@ def test_the_console_declines_by_rule_and_warns_of_a_later_figure():
         above = ask(estate, "--override 'Counsel: licensed'")
         for page in ("", below):
             assert "takes this model over the threshold of Safeguards for the" in ministry.read(page)
+            assert "の閾値を超えました" in ministry.read(f"{page}?language=ja")
         assert "threshold_crossed" in warning_codes(estate, "ministry")
 
         assert "Training compute: 3 × 10²⁶ operations, declared in the log" in ministry.read(above)

@@ -1,12 +1,13 @@
 """Nothing that is signed or sent outgrows its limit with the number of files, and a refusal comes first."""
 
 import shutil
+from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 from tests.custody.world import KEYS, NOW
-from tests.estate import settled
+from tests.estate import Notes, settled
 from tests.marks.models import llama, write_shards
 
 from mythos.custody.keys import Keyring
@@ -22,7 +23,7 @@ from mythos.home.layout import Home
 from mythos.home.party import Party
 from mythos.operations import sealing
 from mythos.operations.models import manifest_for_log, manifest_from_log
-from mythos.operations.up.journal import Journal, Progress
+from mythos.operations.up.journal import Journal
 from mythos.operations.up.model import fetch
 from mythos.units import Digest
 from mythos.weights import Manifest, Resource, identify
@@ -111,18 +112,21 @@ def test_the_limits_are_exact():
 @pytest.mark.parametrize("fault", ["too many files", "too little room"])
 def test_a_refusal_comes_before_any_hashing(tmp_path, monkeypatch, fault):
     def stages(name):
-        pytest.fail(f"{name} began")
+        assert name == "fetching", f"{name} began"
+        return nullcontext(lambda *_: None)
+
+    progress = Notes()
+    progress.bytes_bar = stages
 
     model = write_shards(tmp_path / "model", llama())
     if fault == "too many files":
         monkeypatch.setattr("mythos.custody.seal.MAX_FILES", 3)
     else:
         monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=100_000))
-    monkeypatch.setattr("mythos.operations.up.model.identify", lambda *_, **__: stages("hashing"))
 
     with settled() as estate, Party(estate.home, "owner") as owner:
         for mark in (False, True):
             with pytest.raises((InputError, MachineError), match=fault):
                 sealing.seal(owner, model, tmp_path / "a/b", hub="host", mark=mark, stages=stages)
         with pytest.raises((InputError, MachineError), match=fault):
-            fetch(Journal.of(estate.home, Progress()), str(model))
+            fetch(Journal.of(estate.home, progress), str(model))

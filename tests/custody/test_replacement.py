@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from mythos.cli import cli
 from mythos.custody import read_request
 from mythos.evidence.predicates import Recipe
-from mythos.operations import grants, inbox
+from mythos.operations import grants
 from mythos.units import Digest
 
 from .parties import APPROVERS, stage
@@ -76,8 +76,7 @@ def test_every_term_is_passed_on_or_is_known_to_belong_to_one_request(granted):
         ("--reset recipe --reset parent-tokens", {"recipe": None, "parent_tokens_per_day": None}),
     ],
 )
-def test_a_replacement_changes_only_what_is_named(granted, tmp_path, monkeypatch, options, changes):
-    monkeypatch.setattr(inbox, "send_request", lambda *_: None)  # this log has no inbox
+def test_a_replacement_changes_only_what_is_named(granted, tmp_path, options, changes):
     estate, old, leaf = granted
     argv = f"grant request --weights model --name model --hub host --determination {estate.law} --log log"
     paths = {"--home": estate.folder / "owner", "--sealed": estate.folder / "sealed", "--out": tmp_path / "r"}

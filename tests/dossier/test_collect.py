@@ -3,7 +3,9 @@
 import json
 import random
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -53,18 +55,28 @@ def monitor(story: Story) -> Monitor:
     return Monitor(Served(story), make_policy())  # type: ignore[arg-type]
 
 
-def judge(story: Story, name: str) -> module._SignedIndex:
-    """What an approver says who read this log to its end."""
+def judge(story, name):
+    """Return the signed index of an approver who has read this log to its end."""
     own = monitor(story)
     own.read(story.checkpoint())
     head, index = own.listed()
-    return module._SignedIndex(head, index.head(Checkpoint.parse(head.text)).sign(KEYS[name]))
+    signed = index.head(Checkpoint.parse(head.text)).sign(KEYS[name])
+    return json.dumps({"checkpoint": str(head), "index": str(signed)}).encode()
+
+
+def let_approvers_answer(monkeypatch, answer):
+    """Let each release service, whose address is its approver's name, send `answer(name)`."""
+
+    def connect(name, **_):
+        return nullcontext(SimpleNamespace(request=lambda *_: SimpleNamespace(body=answer(name))))
+
+    monkeypatch.setattr(module, "Peer", connect)
 
 
 @pytest.fixture
 def taken(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Capture]:
-    def make(story: Story, judges: tuple[str, ...] = JUDGES, **said: Any) -> Capture:
-        monkeypatch.setattr(module, "_fetch_index", lambda name: said.get(name) or judge(story, name))
+    def make(story: Story, judges: tuple[str, ...] = JUDGES) -> Capture:
+        let_approvers_answer(monkeypatch, lambda name: judge(story, name))
         return collect(Served(story), monitor(story), make_policy(), judges, WEIGHTS)  # type: ignore[arg-type]
 
     return make
@@ -264,19 +276,17 @@ def test_a_judge_that_is_behind_reads_on_and_one_that_differs_is_outvoted(
     late = [judge(behind, "approver-b")]
     story.revocation(grant)
 
-    def judged_by(name: str) -> module._SignedIndex | None:
+    def judged_by(name: str) -> bytes:
         return late.pop() if name == "approver-b" and late else judge(story, name)
 
-    monkeypatch.setattr(module, "_fetch_index", judged_by)
+    let_approvers_answer(monkeypatch, judged_by)
     args: Any = (Served(story), monitor(story), make_policy())
     assert collect(*args, JUDGES, WEIGHTS).chosen is not None
     wrong = judge(behind, "auditor")
-    monkeypatch.setattr(
-        module, "_fetch_index", lambda name: wrong if name == "auditor" else judge(story, name)
-    )
+    let_approvers_answer(monkeypatch, lambda name: wrong if name == "auditor" else judge(story, name))
     made = build(make_policy(), collect(*args, (*JUDGES, "auditor"), WEIGHTS), WEIGHTS, LATER)
     assert made.problems == ()
-    monkeypatch.setattr(module, "_fetch_index", lambda name: None)
+    let_approvers_answer(monkeypatch, lambda _: b"<html>Bad gateway</html>")
     with pytest.raises(LogError, match="no approver confirmed"):
         collect(*args, JUDGES, WEIGHTS)
 

@@ -8,11 +8,12 @@ from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.console.browser import CHROMIUM, Browser
+from tests.custody.world import ROOT as ESTATE_ROOT
 from tests.dossier.conftest import KEYS, POLICY, WEIGHTS, Story, digest
 from tests.dossier.planted import PROBLEMS, alarm, audit, incident, sound_life
 
 from mythos.cli.verify import command as verify
-from mythos.dossier.acts import KINDS, Act
+from mythos.dossier.acts import KINDS
 from mythos.dossier.concerns import concerns
 from mythos.dossier.page import render
 from mythos.dossier.summary import summary
@@ -81,13 +82,9 @@ def test_a_change_of_the_parties_without_consent_is_a_concern(story, passport):
     story.trust()
     story.identity()
     folded = passport(story)
-    root: Act = folded.acts[0]
-    changed = replace(root, predicate=root.predicate | {"without": ["A Ministry"]})
+    changed = replace(folded.acts[0], predicate=replace(ESTATE_ROOT, without=("A Ministry",)).to_dict())
 
-    with pytest.MonkeyPatch.context() as patch:  # This story's trust root has the first format.
-        patch.setattr("mythos.dossier.parties.trust_roots", lambda _: [])
-        patch.setattr("mythos.dossier.reach.trust_roots", lambda _: [])
-        [text] = texts(concerns(replace(folded, acts=(changed, *folded.acts[1:]))))
+    [text] = texts(concerns(replace(folded, acts=(changed, *folded.acts[1:]))))
     assert "without the consent of A Ministry" in text
 
 

@@ -10,7 +10,7 @@ from tests.estate import Notes, grant_request
 
 from mythos.custody import read_request, request_digest
 from mythos.errors import GrantError, InputError
-from mythos.evidence.predicates import Determination, Leg
+from mythos.evidence.predicates import Determination, Leg, Release
 from mythos.home import names
 from mythos.operations import grants, inbox
 from mythos.operations.grants import lifecycle, request_defaults
@@ -19,6 +19,7 @@ from mythos.operations.regimes import law_packs
 from mythos.operations.up import grant as steps
 from mythos.operations.up.journal import Journal, sealed_folder
 from mythos.operations.up.law import LegalFacts
+from mythos.units import Digest
 
 DAY = 86_400
 
@@ -250,3 +251,15 @@ def test_only_a_request_on_the_same_terms_is_a_renewal(estate):
         {"determination": other_route.index},
     ):
         assert grants.renewed_on(replace(terms, **change), record) is None, change
+
+
+def test_a_grant_whose_starts_are_used_up_names_the_way_on(estate):
+    for number in range(1, estate.held.request.max_opens + 1):
+        estate.start_up()
+        request = Digest.of(bytes(number))
+        estate.log(
+            Release(estate.held.leaf, request, "host", number, estate.now.plus(60), estate.now), "approver-a"
+        )
+
+    with pytest.raises(GrantError, match=r"all are used.*--new-grant"):
+        estate.start_up()

@@ -1,6 +1,5 @@
 """What `mythos up` checks and says without a log."""
 
-import contextlib
 import signal
 import subprocess
 import sys
@@ -107,8 +106,7 @@ def test_what_is_not_there_is_said_before_anything_is_made(
     assert not home.exists()
 
 
-def test_a_failed_self_test_only_warns(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(run, "asking_key", lambda _: contextlib.nullcontext("key"))
+def test_a_failed_self_test_only_warns(journal: Journal) -> None:
     run.RunningDeployment(journal, HomeSettings(port=free_port()), None, None, 0).test()
     assert "the self-test failed, and the hub stays up" in journal.progress.read()
 

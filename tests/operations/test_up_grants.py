@@ -204,7 +204,9 @@ def test_revoking_a_grant_in_its_last_hour_ends_its_successor_too(grants):
 def test_a_revocation_that_comes_during_the_renewal_is_not_overruled(grants, monkeypatch):
     before, first = issued(grants), noted(grants)["grant"]
     ends_in(grants, 3000)
-    monkeypatch.setattr(steps, "determine", lambda *facts: (revoke(grants, first), determine(*facts))[1])
+
+    # The renewal begins by printing the step that applies the law.
+    monkeypatch.setattr(Notes, "step", lambda *_: revoke(grants, first))
     with pytest.raises(GrantError, match="revoked"):
         grants.renew_if_due()
     assert issued(grants) == before
@@ -425,12 +427,6 @@ def test_a_restart_does_not_return_to_a_model_that_was_replaced(tmp_path):
         argv = ["grant", "take", "b", "--sealed", str(tmp_path), "--home", str(journal.home.path)]
         assert "mythos up --home" in str(CliRunner().invoke(cli, argv).exception)
         os.close(held)
-
-
-def test_a_grant_whose_starts_are_used_up_names_the_way_on(grants, monkeypatch):
-    monkeypatch.setattr("mythos.custody.Record.opens", lambda *_: [None] * 1000)
-    with pytest.raises(GrantError, match=r"all are used.*--new-grant"):
-        obtain(grants)
 
 
 def test_status_does_not_present_a_forwarding_hub_as_protected():

@@ -101,9 +101,7 @@ def test_the_chart_colours_each_outcome_over_the_days_and_the_compute_where_it_h
     assert "NEVER" not in list(chart.itertext())
 
 
-def test_an_amended_list_of_countries_reaches_the_shipped_rules_that_use_it(monkeypatch):
-    law = pack_of(shipped()["JP-APPI-28"])
-    monkeypatch.setattr("mythos.regimes.pack.shipped", lambda: law)
+def test_an_amended_list_of_countries_reaches_the_shipped_rules_that_use_it():
     places = {
         "cite": "a notice",
         "source": "https://law.example",

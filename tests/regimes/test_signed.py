@@ -14,7 +14,7 @@ from mythos.cli import cli
 from mythos.data.pack import HERE as DATA
 from mythos.data.pack import read_pack
 from mythos.errors import MythosError, RegimeError
-from mythos.evidence.statement import Subject, predicate_type
+from mythos.evidence.statement import Envelope, Subject, predicate_type
 from mythos.home.law import keep, law_file, law_of
 from mythos.home.layout import Home
 from mythos.home.party import Party
@@ -164,13 +164,15 @@ def test_counsel_signs_a_review_once_and_copies_no_record(home, tmp_path):
     assert mythos(home, "regimes", "determine", facts, "--on", today + timedelta(61))["law"]["warning"]
 
 
-def test_a_review_covers_the_dates_before_it_and_only_the_rules_that_were_reviewed(monkeypatch):
+def test_a_review_covers_the_dates_before_it_and_only_the_rules_that_were_reviewed():
     key, day = KEYS["owner"], date(2027, 1, 12)
     signed = Signed.of({}, "x", NOW, key, day)
     assert not state_of(signed.open([key.verify_key]), day).law_warns
-    other = replace(shipped(), digest=Digest.of(b"another release"))
-    monkeypatch.setattr("mythos.regimes.signed.shipped", lambda: other)
-    pack = signed.open([key.verify_key])
+
+    review = signed.envelope.statement()
+    other_law = {"reviewedLaw": str(Digest.of(b"another release"))}
+    review = replace(review, predicate=review.predicate | other_law)
+    pack = replace(signed, envelope=Envelope.sign(review, key)).open([key.verify_key])
     assert "no lawyer has reviewed" in state_of(pack, day).law_line("en")
     assert "does not count" in str(pack.edition)
 

@@ -159,14 +159,17 @@ def test_each_call_obeys_the_catalogue_of_that_moment(tmp_path: Path) -> None:
         assert "error" in calls(folder, ("describe", {}))[0]
 
 
-def test_a_documents_table_is_as_closed_as_its_rights(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    (tmp_path / "data").mkdir()
-    (tmp_path / "data" / "pay.md").write_text("| name | pay |\n|---|---|\n| Aoi | 5 |\n| Ben | 7 |\n")
-    with AgentSession(DataQuery(Home(tmp_path / "home"), tmp_path / "data")) as folder:
+def test_a_documents_table_is_as_closed_as_its_rights(tmp_path):
+    data = tmp_path / "data"
+    data.mkdir()
+    (data / "pay.md").write_text("| name | pay |\n|---|---|\n| Aoi | 5 |\n| Ben | 7 |\n")
+
+    with AgentSession(DataQuery(Home(tmp_path / "home"), data, region="JP")) as folder:
         assert "Aoi" in str(calls(folder, ("describe", {})))
-        monkeypatch.setattr(DataQuery, "rights", lambda _: lambda *_: False)
+
+        (data / "records.yaml").write_text(
+            "pay.md: {source: intranet, licence: Apache-2.0, origin: JP, residency: [DE], subject: none}"
+        )
         assert "Aoi" not in str(calls(folder, ("describe", {}), ("search", {"words": "pay"})))
 
 

@@ -18,6 +18,7 @@ from tests.synthesis.test_agents import calls, query
 from tests.synthesis.test_documents import pdf
 from tests.synthesis.test_laid_out import captured
 
+from mythos._base.http import Peer, Reply
 from mythos.errors import DataError, InputError
 from mythos.home.layout import Home
 from mythos.operations import asking
@@ -305,11 +306,14 @@ def test_a_model_corrects_the_draft_only_where_it_may_see_cells(tmp_path, monkey
     save(data := tmp_path / "data", STATEMENT)
     replies, heard = [declaration(totals={"7": "5"})[1], declaration()[1]], []
 
-    def model(messages, _schema):
-        heard.append(messages[-1]["content"])
-        return json.dumps(replies.pop(0))
+    def model(_peer, method, _path, body=b"", **_):
+        if method == "GET":
+            return Reply(404, "", b"")
+        heard.append(json.loads(body)["messages"][-1]["content"])
+        message = {"content": json.dumps(replies.pop(0))}
+        return Reply(200, "", json.dumps({"choices": [{"message": message}]}).encode())
 
-    monkeypatch.setattr(asking, "endpoint", lambda *_: model)
+    monkeypatch.setattr(Peer, "request", model)
     with pytest.raises(InputError, match="--cells-to-model"):
         asking.draft_catalog(data, "http://127.0.0.1", None, cells_to_model=False)
     corrected = asking.draft_catalog(data, "http://127.0.0.1", None, cells_to_model=True)

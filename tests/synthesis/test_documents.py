@@ -22,7 +22,6 @@ from docx.shared import Pt, RGBColor
 from mythos.errors import DataError
 from mythos.synthesis.layout import word
 from mythos.synthesis.terms import Document
-from mythos.synthesis.text import documents
 from mythos.synthesis.text.documents import extract, passages, sentences
 
 
@@ -297,21 +296,19 @@ def test_a_long_hostile_text_is_read_in_time(tmp_path: Path, name: str, piece: b
     assert time.process_time() - started < 5
 
 
-def test_a_text_is_parsed_once_and_for_one_person(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_text_is_parsed_once_and_for_one_person(tmp_path):
+    def text_for(person):
+        return extract(tmp_path, Document("a.md"), tmp_path, person).text
+
     (tmp_path / "a.md").write_text("One.")
-    parsed: list[str] = []
-    before = documents._read
+    assert text_for("a") == "One."
 
-    def counted(data: bytes, document: Document) -> str:
-        parsed.append(document.file)
-        return before(data, document)
+    [cached] = tmp_path.glob("*.text")
+    cached.write_text(cached.read_text().replace("One.", "From the cache."))
+    assert (text_for("a"), text_for("b")) == ("From the cache.", "One.")
 
-    monkeypatch.setattr(documents, "_read", counted)
-    for whose in ("a", "a", "b"):
-        assert extract(tmp_path, Document("a.md"), tmp_path, whose).text == "One."
-    assert len(parsed) == 2
     (tmp_path / "a.md").write_text("Two.")
-    assert extract(tmp_path, Document("a.md"), tmp_path, "a").text == "Two."
+    assert text_for("a") == "Two."
     assert all(path.stat().st_mode & 0o077 == 0 for path in tmp_path.glob("*.text"))
 
 

@@ -7,19 +7,16 @@ import re
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 pytest.importorskip("duckdb", reason="extra missing: pip install 'mythos-hub[synthesis]'")
-from sqlglot import parse_one
 from tests.synthesis.asked import answer
 from tests.synthesis.test_documents import pdf
 
 from mythos.errors import InputError
 from mythos.synthesis.ask import Asker
 from mythos.synthesis.layout.addresses import areas
-from mythos.synthesis.reports import arithmetic
 from mythos.synthesis.reports.html import html
 from mythos.synthesis.reports.markdown import markdown
 from mythos.synthesis.reports.prose import MARKER, Definition, Span, has_prose, read_prose
@@ -367,13 +364,9 @@ def test_a_quotation_from_a_pdf_has_its_page_also_from_the_cache(tmp_path):
     assert answer("When does the canteen open?", view, cache=tmp_path / "cache")["refs"]["r1"]["page"] == 3
 
 
-def test_rows_with_equal_values_each_show_their_own_operands(monkeypatch):
-    def rows(*values):
-        return [SimpleNamespace(values=row, made=()) for row in values]
+def test_rows_with_equal_values_each_show_their_own_operands(write):
+    made = write("{{left}}", left="SELECT amount - amount AS rest FROM orders WHERE product = 'Tea'")
 
-    query = parse_one("SELECT price * quantity AS amount FROM orders")
-    result = SimpleNamespace(tree=query, columns=("amount",), rows=rows((12,), (12,)))
-    with_operands = SimpleNamespace(rows=rows((12, 3, 4), (12, 2, 6)))
-    monkeypatch.setattr(arithmetic, "compute", lambda *_, **__: with_operands)
-
-    assert arithmetic.calculations(result, sandbox=None) == ["3 * 4", "2 * 6"]
+    workings = markdown(made).replace("\\", "")
+    assert "1213 - 1213" in workings
+    assert "811 - 811" in workings

@@ -7,11 +7,10 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Self
+from typing import Any
 
 import pytest
 from click.testing import CliRunner
@@ -19,13 +18,16 @@ from tests.waiting import EVER
 
 pytest.importorskip("torch", reason="extra missing: pip install 'mythos-hub[torch]'")
 
+from tests.estate import MemoryLog
+
 from mythos._base.files import write_private
 from mythos.cli import cli
 from mythos.cli import train as train_command
 from mythos.compute import read
 from mythos.engines.client import Engine
 from mythos.errors import InputError, NetworkError, TrainError
-from mythos.evidence import Appended, Envelope, SigningKey
+from mythos.evidence import Envelope, SigningKey
+from mythos.evidence.client import LogClient
 from mythos.evidence.predicates import Derivation, TrainingCompute, TrainingRun
 from mythos.home.layout import Home
 from mythos.train import Config, TrainedModel, load_config, run_config, train_tiny
@@ -287,47 +289,28 @@ def test_a_wrong_call_says_what_to_do(tmp_path: Path) -> None:
 
 
 @pytest.mark.soak
-def test_statements_are_appended_and_wait_for_a_log_that_is_away(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    appended: list[tuple[str, Envelope]] = []
-    away = [True]
+def test_statements_are_appended_and_wait_for_a_log_that_is_away(tmp_path, monkeypatch):
+    log = MemoryLog([])
+    outages = [NetworkError("no answer")]
 
-    class Client:
-        """A log that answers before training and not in the middle of it."""
+    def append(_client, entries, key):
+        if len(log.held) == 1 and outages:
+            raise outages.pop()
+        return log.append(entries, key)
 
-        def __enter__(self) -> Self:
-            return self
-
-        def __exit__(self, *_: object) -> None: ...
-
-        def checkpoint(self) -> str:
-            return ""
-
-    def act_once(
-        _home: Home, _party: str, _log: str | None, name: str, make: Callable[[], bytes], **_: object
-    ) -> Appended:
-        if away[0] and len(appended) == 1:
-            away[0] = False
-            raise NetworkError("no answer")
-        appended.append((name, Envelope.parse(make())))
-        return Appended(len(appended), b"", len(appended))
-
-    def client(*_: object) -> Client:
-        return Client()
-
-    monkeypatch.setattr("mythos.home.party.Party.client", client)
-    monkeypatch.setattr("mythos.home.party.act_once", act_once)
+    monkeypatch.setattr(LogClient, "checkpoint", log.checkpoint)
+    monkeypatch.setattr(LogClient, "append", append)
     key = SigningKey.generate("owner")
     write_private(Home(tmp_path / "h").key("owner"), key.to_text().encode())
+
     done = invoke(str(SMALL), "--out", str(tmp_path / "o"), "--home", str(tmp_path / "h"), "--json")
     assert "it will be sent again" in done.stderr
-    document = json.loads(done.stdout)
-    acts = [envelope.statement().act for _, envelope in appended]
+    assert json.loads(done.stdout)["statements"] == [4, 5]
+
+    envelopes = [Envelope.parse(entry) for entry in log.held]
+    acts = [envelope.statement().act for envelope in envelopes]
     assert acts == ["training-compute"] * 4 + ["training-run", "training-compute"]
-    assert document["statements"] == [5, 6]
-    assert len({name for name, _ in appended}) == 6, "each act is itself, so that it is appended once"
-    assert all(envelope.verify([key.verify_key]) for _, envelope in appended)
+    assert all(envelope.verify([key.verify_key]) for envelope in envelopes)
     assert read(tmp_path / "o" / "run.0.ledger", [key.verify_key]).signed > 0
 
 
