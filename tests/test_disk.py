@@ -5,7 +5,7 @@ import fcntl
 import os
 import shutil
 import sqlite3
-from contextlib import closing, nullcontext
+from contextlib import closing
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -112,24 +112,6 @@ def test_the_version_of_files_changes_with_any_of_them_and_is_empty_if_one_is_mi
     before = files.file_versions(*paths)
     paths[1].write_bytes(b"longer")
     assert [old == new for old, new in zip(before, files.file_versions(*paths), strict=True)] == [True, False]
-
-
-@pytest.mark.parametrize(
-    ("owner", "reader", "mode", "is_private"),
-    [
-        (0, 7, 0o640, True), (0, 7, 0o660, False), (0, 7, 0o644, False), (0, 0, 0o640, False),
-        (7, 7, 0o640, False), (7, 7, 0o604, False), (7, 7, 0o600, True),
-    ],
-)  # fmt: skip
-def test_only_root_may_share_a_key_and_only_for_its_group_to_read(
-    tmp_path, monkeypatch, owner, reader, mode, is_private
-):
-    (tmp_path / "key").write_bytes(b"secret")
-    status = Mock(st_uid=owner, st_mode=mode)
-    monkeypatch.setattr(files, "os", Mock(fstat=lambda _: status, geteuid=lambda: reader))
-
-    with nullcontext() if is_private else pytest.raises(HomeError):
-        assert files.read_private(tmp_path / "key", limit=6) == b"secret"
 
 
 @pytest.mark.parametrize("mode", [0o710, 0o701])

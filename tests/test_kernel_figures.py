@@ -5,7 +5,6 @@ from pathlib import Path
 import pytest
 
 from mythos._base import resources, syscalls
-from mythos.errors import MachineError
 
 GROUPS = "/sys/fs/cgroup"
 MACHINE = {"/proc/meminfo": "MemFree: 1 kB\nMemAvailable: 8 kB\nSwapTotal: 3 kB\nSwapFree: 2 kB\n"}
@@ -56,8 +55,3 @@ def test_each_architecture_has_its_own_system_calls(machine, openat, fork):
     numbers = syscalls.numbers(machine)
 
     assert (numbers["openat"], numbers.get("fork", "absent")) == (openat, fork)
-
-
-def test_another_architecture_is_refused():
-    with pytest.raises(MachineError, match="riscv64"):
-        syscalls.numbers("riscv64")

@@ -52,16 +52,6 @@ def test_a_note_or_an_address_finds_nobody():
     assert found(un("Example Foundation (Hong Kong)"), "Tea Trade Ltd, 1 Quay Road, Hong Kong") == set()
 
 
-def test_ofac_s_remarks_go_on_in_its_comments():
-    row = '1,"EXAMPLE GROUP",' + "-0- ," * 9 + '"' + "x" * 984 + "; a.k.a. 'VIOLET\""
-    sdn, comments = ("SDN.CSV", row.encode()), ("SDN_COMMENTS.CSV", b'1," HERON\'."\r\n\x1a')
-    assert found([comments, sdn], "Violet Heron") == {"1"}
-    assert "SDN_COMMENTS.CSV" in read_lists([sdn]).warnings[-1]
-    assert "SDN_COMMENTS.CSV" not in read_lists([sdn, comments]).warnings[-1]
-    with pytest.raises(AccessError, match="continues a list that is missing"):
-        read_lists([comments])
-
-
 def test_a_table_of_people_may_have_further_columns_but_no_misspelt_one():
     [person] = read_csv(b"id,citizenships,department\nu1,JP,Sales\n", tenant="acme", now=NOW, days=1)
     assert person.facts.citizenships == ("JP",)

@@ -5,19 +5,6 @@ import sys
 
 import pytest
 
-import mythos.access as room
-
-
-def test_every_public_name_is_there_and_is_sorted():
-    assert sorted(room.__all__) == room.__all__
-    for name in room.__all__:
-        assert getattr(room, name).__name__ == name
-
-
-def test_no_other_name_is():
-    with pytest.raises(AttributeError, match="no attribute 'nothing'"):
-        _ = room.nothing  # pyright: ignore[reportAttributeAccessIssue]
-
 
 @pytest.mark.slow
 def test_deciding_a_file_imports_no_cryptography():

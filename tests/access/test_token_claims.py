@@ -9,7 +9,6 @@ from mythos.access.identity.oidc import Issuer, verified
 from mythos.access.identity.tokens import (
     check_audience,
     check_nonce,
-    check_times,
     decode64url,
     digest_of,
 )
@@ -29,22 +28,6 @@ def outcome(check, *arguments, **options):
         return check(*arguments, **options)
     except TokenError as error:
         return error.code
-
-
-@pytest.mark.parametrize(
-    ("claims", "reason"),
-    [
-        ({"exp": NOW - 59, "nbf": NOW + 60, "iat": NOW + 60}, None),
-        ({"exp": NOW - 60}, "expired"),
-        ({"exp": 0}, "expired"),
-        ({}, "no_expiry"),
-        ({"exp": NOW, "nbf": NOW + 61}, "not_yet"),
-        ({"exp": NOW, "iat": NOW + 61}, "not_yet"),
-        *(({"exp": value}, "claim_type") for value in (True, "1", -1, 253_402_300_800)),
-    ],
-)
-def test_a_tokens_times_hold_with_a_minute_of_leeway(claims, reason):
-    assert outcome(check_times, claims, WHEN, needs_end=True) == reason
 
 
 @pytest.mark.parametrize(

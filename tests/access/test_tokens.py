@@ -8,7 +8,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from mythos.access.identity.tokens import (
-    LEEWAY,
     TOKEN_LIMIT,
     check_audience,
     check_nonce,
@@ -143,22 +142,24 @@ def test_a_critical_header_that_we_do_not_know_is_refused():
     ("said", "expected"),
     [
         ({}, None),
-        ({"exp": SECONDS - LEEWAY + 1}, None),
-        ({"exp": SECONDS - LEEWAY}, "expired"),
-        ({"nbf": SECONDS + LEEWAY}, None),
-        ({"nbf": SECONDS + LEEWAY + 1}, "not_yet"),
-        ({"iat": SECONDS + LEEWAY + 1}, "not_yet"),
+        ({"exp": SECONDS - 59}, None),
+        ({"exp": SECONDS - 60}, "expired"),
+        ({"nbf": SECONDS + 60}, None),
+        ({"nbf": SECONDS + 61}, "not_yet"),
+        ({"iat": SECONDS + 61}, "not_yet"),
         ({"exp": ...}, "no_expiry"),
         ({"exp": "tomorrow"}, "claim_type"),
         ({"exp": True}, "claim_type"),
         ({"exp": 1e400}, "claim_type"),
         ({"exp": float("nan")}, "claim_type"),
         ({"exp": -1}, "claim_type"),
-        ({"exp": 10**30}, "claim_type"),
+        ({"exp": 253_402_300_800}, "claim_type"),
+        ({"exp": 0}, "expired"),
+        ({"iat": SECONDS + 60}, None),
         ({"exp": SECONDS + 0.5}, None),
     ],
 )
-def test_times(said, expected):
+def test_a_tokens_times_hold_with_a_minute_of_leeway(said, expected):
     found = None
     try:
         check_times(tokens.claims(**said), NOW, needs_end=True)

@@ -262,7 +262,9 @@ def test_a_preview_covers_every_model_of_a_draft() -> None:
     [
         ({}, True),
         ({"models": ["*"]}, True),
+        ({"models": ["another", "m"]}, True),
         ({"models": ["another"]}, False),
+        ({"authority": "jp-meti"}, False),
         ({"acts": ["transfer"]}, False),
         ({"effective": str(NOW.plus(60))}, False),
         ({"effective": str(NOW.plus(-60)), "ends": str(NOW), "lifts": ["order"]}, False),

@@ -144,26 +144,6 @@ def test_the_operator_sees_the_bytes_of_all_tenants_and_the_last_week_of_the_gra
     assert says(page, "operation", "ending") == is_told
 
 
-@pytest.mark.parametrize(
-    ("change", "lifts"),
-    [
-        ({}, True),
-        ({"models": ["*"]}, True),
-        ({"models": ["other", "m"]}, True),
-        ({"models": ["other"]}, False),
-        ({"acts": ["transfer"]}, False),
-        ({"authority": "jp-meti"}, False),
-        ({"effective": str(NOW.plus(1))}, False),
-    ],
-)
-def test_a_refusal_is_shown_as_lifted_only_by_an_allow_that_reaches_it_now(change, lifts):
-    refusal = directive("order", effective=str(NOW.plus(-60)))
-    allow = directive("relief", "allow", **{"effective": str(NOW)} | change)
-    snapshot = Snapshot(DirectiveSet(law=Directives.of([refusal, allow])), Lineage(), people(), NOW, "m")
-
-    assert _lifts(allow, refusal, snapshot) == lifts
-
-
 def test_a_preview_counts_only_people_whose_decision_changes():
     counts = {"allow": 1, "allow -> refuse": 2, "refuse -> allow": 4, "refuse": 8}
 

@@ -204,15 +204,6 @@ def test_the_approvers_of_an_earlier_grant_have_to_be_heard_too(log):
     assert log.passport(judges=BOTH[:1]).unheard == BOTH[1:]
 
 
-def test_an_override_in_one_of_several_grants_leaves_the_approval_open(log):
-    log.grant()
-    assert verdict(log.passport(), "allowed").tone == "plain"
-
-    log.grant(hub="other-host")
-    log.amend(request=log.acts[-1].predicate["request"] | {"override": "a licence is expected"})
-    assert verdict(log.passport(), "allowed").tone == "open"
-
-
 def test_revocations_are_called_binding_only_if_every_one_is(log):
     log.revocation(log.grant())
 

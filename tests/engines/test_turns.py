@@ -83,8 +83,9 @@ def test_a_cell_finds_markers_in_every_file_that_can_name_them(marker, files):
 
 @pytest.mark.parametrize("document", [[], {"added_tokens": [1]}, {"added_tokens_decoder": 1}, "{"])
 def test_a_malformed_tokenizer_is_named(document):
-    with pytest.raises(FormatError, match=r"tokenizer\.json is not a tokenizer"):
+    with pytest.raises(FormatError, match=r"tokenizer\.json is not a tokenizer") as refusal:
         of_files({"tokenizer.json": document})
+    assert refusal.value.code == "cannot_load"
 
 
 def test_a_cell_finds_the_unflagged_markers_of_a_gguf_file(tmp_path):

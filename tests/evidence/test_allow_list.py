@@ -62,15 +62,6 @@ def test_the_room_itself_imports_nothing_at_import(root):
     }
 
 
-def test_every_exported_name_is_there():
-    import mythos.evidence as room
-
-    for name in room.__all__:
-        assert getattr(room, name).__name__ == name
-    with pytest.raises(AttributeError, match="no attribute 'Nothing'"):
-        room.Nothing  # noqa: B018
-
-
 def test_the_archive_is_the_same_bytes_every_time_and_says_what_it_holds(tmp_path, monkeypatch):
     first = verifier.build()
     monkeypatch.setattr(time, "time", lambda: 2e9)

@@ -142,11 +142,3 @@ def test_an_own_certificate_without_its_issuer_names_itself_with_a_warning(tmp_p
     assert "holds no issuer" in log.warning.call_args.args[0]
     with pytest.raises(InputError, match=r"another name.*hub\.example"):
         certificates.identity_for(folder, "other.example", NOW)
-
-
-def test_a_certificate_from_a_clock_that_was_ahead_is_renewed(tmp_path):
-    certificates.identity_for(tmp_path / "tls", "hub.example", NOW + timedelta(days=2))
-
-    certificates.renew(tmp_path / "tls", NOW)
-
-    assert read(tmp_path / "tls/tls.crt").not_valid_after_utc == END

@@ -12,7 +12,6 @@ from tests.waiting import without_waiting
 from mythos.engines import Ended
 from mythos.errors import GrantError, LeaseError, NetworkError
 from mythos.hub.backends.lifecycle import APPROVERS_AWAY, Keeper, Serving
-from mythos.hub.backends.renewal import RenewalAttempts
 from mythos.hub.protocol.errors import Problem
 from mythos.units import Digest, Instant
 
@@ -301,21 +300,6 @@ def test_a_ready_successor_takes_over_from_an_engine_that_has_just_died():
         assert (keeper.state, keeper.restarts, script.told) == (successor, 0, ["killed"])
 
     play(script, act)
-
-
-@pytest.mark.parametrize(("error", "pauses"), [(AWAY, [2, 4, 8, 16, 32, 60]), (OSError("full"), [3600])])
-def test_a_renewed_grant_is_tried_again_soon_unless_that_may_spend_an_opening(monkeypatch, error, pauses):
-    clock = SimpleNamespace(now=0, monotonic=lambda: clock.now)
-    monkeypatch.setattr("mythos.hub.backends.renewal.time", clock)
-    attempts = RenewalAttempts()
-    grant = Digest.of(b"grant")
-
-    for pause in pauses:
-        attempts.failed(grant, error)
-        clock.now += pause - 1
-        assert not attempts.is_due(grant)
-        clock.now += 1
-        assert attempts.is_due(grant)
 
 
 def test_a_revocation_ends_a_replaced_engine_that_still_has_requests():

@@ -28,6 +28,7 @@ from mythos.hub.backends.approver_answers import (
     require_share,
 )
 from mythos.hub.backends.engine_journal import EngineJournal, OpenGrant
+from mythos.hub.backends.lifecycle import APPROVERS_AWAY
 from mythos.hub.backends.site import Site, require_grant
 from mythos.hub.backends.switches import last_successor, with_successor
 from mythos.hub.backends.versions import VersionOpener, latest_grant
@@ -413,12 +414,19 @@ def test_only_other_dates_make_a_renewal():
         assert not renewal.has_same_terms(old, replace(later, **change))
 
 
-def test_a_renewal_is_tried_again_soon_unless_it_was_refused(monkeypatch):
+@pytest.mark.parametrize(
+    ("passing", "lasting"),
+    [
+        (NetworkError("no answer"), GrantError("no")),
+        (GrantError("too few", code=APPROVERS_AWAY), OSError("full")),
+    ],
+)
+def test_a_renewal_is_tried_again_soon_unless_that_may_spend_an_opening(monkeypatch, passing, lasting):
     clock = SimpleNamespace(now=0)
     monkeypatch.setattr(renewal, "time", SimpleNamespace(monotonic=lambda: clock.now))
     attempts = renewal.RenewalAttempts()
     for pause in (2, 4, 8, 16, 32, 60, 60, 3600):
-        attempts.failed(ZERO, GrantError("no") if pause == 3600 else NetworkError("no answer"))
+        attempts.failed(ZERO, lasting if pause == 3600 else passing)
         clock.now += pause - 1
         assert (attempts.is_due(ZERO), attempts.is_due(WEIGHTS)) == (False, True)
         clock.now += 1

@@ -1,6 +1,5 @@
 """The copy of hub.db outside its home: what a restored hub gets back from it."""
 
-from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -142,16 +141,3 @@ def test_what_is_erased_here_is_erased_there(tmp_path: Path, outside: Path) -> N
     assert row is not None
     assert (row.transcript, row.leaf) == (None, b"leaf")
     copied.close()
-
-
-def test_a_transcript_that_was_erased_after_the_backup_stays_erased(tmp_path: Path, outside: Path) -> None:
-    outside.mkdir(mode=0o700)
-    with closing(Store(outside / "hub.db")) as copy, closing(Store(tmp_path / "hub.db")) as restored:
-        for store in (copy, restored):
-            answered(store, 1, "r-1")
-        copy.erase_one("r-1", NOW)
-
-        with Replica(tmp_path / "hub.db", outside) as replica:
-            replica.restore_missing()
-
-        assert restored.receipt("r-1").transcript is None

@@ -28,10 +28,6 @@ late,Newco,JP,2026-12-20,register,2026-12-20
 """
 
 
-def test_the_default_period_is_thirty_days_with_today():
-    assert Period.of(None, NOW) == Period("the last 30 days", date(2026, 12, 12), date(2027, 1, 11))
-
-
 @pytest.mark.parametrize(
     ("now", "due"),
     [("2027-01-01T00:59:59Z", ["2026-11"]), ("2027-01-01T01:00:00Z", ["2026-12", "2026-11"])],

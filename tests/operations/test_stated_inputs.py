@@ -25,11 +25,6 @@ def test_a_period_ends_before_the_first_day_after_it(text, name, since, until):
     assert Period.of(text, Instant.parse("2026-06-30T23:59:59Z")) == Period(name, since, until)
 
 
-@pytest.mark.parametrize(("time", "month"), [("00:59:59", "2026-11"), ("01:00:00", "2026-12")])
-def test_a_month_is_due_an_hour_after_its_end(time, month):
-    assert next(Period.months_due(Instant.parse(f"2027-01-01T{time}Z"))).name == month
-
-
 @pytest.mark.parametrize(
     "options",
     [{}, {"tokens": "1e9"}, {"preset": "smollm2"}, {"step": 0}, {"flop_per_token": "1"}],

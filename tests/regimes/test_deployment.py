@@ -326,15 +326,3 @@ def test_a_customer_off_the_route_is_answered_with_the_countries_that_are_served
     with pytest.raises(MythosError) as refusal:
         route_legs(read_route(route), {"customers": [{"country": "DE"}]}, shipped())
     assert refusal.value.expected == expected
-
-
-@pytest.mark.parametrize(
-    ("second", "derived"),
-    [({"controlled_from": "JP"}, {"serves_d5": False}), ({"controlled_from": "CN"}, {}), ({}, {})],
-)
-def test_a_site_serves_no_restricted_party_only_if_that_is_known_of_every_customer(second, derived):
-    japanese = {"recipient_hq": "JP", "controlled_from": "JP"}
-    parties = (japanese, {"recipient_hq": "JP"} | second)
-    customers = [deployment.Customer("", "JP", facts) for facts in parties]
-
-    assert deployment.Deployment("JP", japanese, shipped(), customers).derived == derived

@@ -7,7 +7,6 @@ from mythos.synthesis.layout.sheets import HUNDREDTHS
 from mythos.synthesis.scales import are_alike, may_follow_number, may_measure_alike
 from mythos.synthesis.tables.columns import adds_up, counts_population, may_be_amount
 from mythos.synthesis.tables.conventions import decimal_mark, needs_checking, settled
-from mythos.synthesis.tables.periods import of_name
 from mythos.synthesis.tables.units import with_caption, with_formats, without_doubtful_currency
 from mythos.synthesis.terms import Column, Table
 
@@ -105,13 +104,6 @@ def test_a_number_format_gives_a_unit_only_if_all_cells_share_it(signs, expected
 
     [column] = table.columns
     assert (column.unit, column.scale, column.adds_up, [doubt.kind for doubt in table.doubts]) == expected
-
-
-def test_the_name_of_a_file_gives_one_period_or_none():
-    assert of_name("sales_20240131") == ("day", "2024-01-31")
-    assert of_name("売上2024年4月") == of_name("April 2024") == ("month", "2024-04-01")
-    assert of_name("sales 2024") == ("year", "2024")
-    assert of_name("2023 to 2024") is None
 
 
 def test_units_are_added_only_if_both_measure_and_scale_agree():

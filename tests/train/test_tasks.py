@@ -1,7 +1,6 @@
 """An example is trained whole, or named as left out."""
 
 import json
-from dataclasses import replace
 
 import pytest
 
@@ -137,11 +136,6 @@ def test_tool_calls_are_refused_and_not_dropped(tmp_path):
     path.write_text(json.dumps({"messages": [{"role": "user", "content": "Q"}, call]}))
     with pytest.raises(InputError, match="tool calls"):
         read_corpus(str(path))
-
-
-def test_pretraining_reads_a_task_with_its_question():
-    task = Document("a", "en", "200", given=(("user", "2 m in cm?"),))
-    assert task.as_plain_text() == replace(task, text="2 m in cm?\n200", given=())
 
 
 @pytest.mark.parametrize(

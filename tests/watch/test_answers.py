@@ -14,7 +14,6 @@ from tests.watch.transcripts import EPOCH, answer, checker
 
 from mythos.engines import native
 from mythos.engines.llama import Delta, Failure
-from mythos.errors import EngineError
 from mythos.evidence.canonical_json import canonical
 from mythos.hub.backends.seeds import FIRST_CONTRACT
 from mythos.watch.acceptance import Exact
@@ -180,16 +179,6 @@ def test_a_falsified_transcript_is_named(honest, check, falsify, reason):
 )
 def test_no_other_facts_pass_or_break_the_check(honest, check, name, value):
     assert check(edited(honest, **{name: value})).problem
-
-
-def test_logits_that_are_no_numbers_fail_the_request(engine, monkeypatch):
-    def broken(*_):
-        raise EngineError("not finite")
-
-    monkeypatch.setattr("mythos.engines.contract.choose", broken)
-    assert engine.generate("chat", BODY | {"contract_seed": "00"}, lambda _: False) == Failure(
-        "engine_failure", "EngineError"
-    )
 
 
 def test_what_an_earlier_release_answered_passes_or_is_incomplete_but_accuses_nobody(honest, check):

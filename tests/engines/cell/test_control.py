@@ -6,7 +6,6 @@ import pytest
 from tests.engines.cell.readers import sealed_readers
 
 from mythos.engines.cell.control import control_words
-from mythos.errors import FormatError
 
 
 def escaped(folder, name, document):
@@ -40,10 +39,3 @@ def escaped(folder, name, document):
 )
 def test_special_tokens_and_markers_are_found_in_each_form_of_file(tmp_path, name, document, words):
     assert escaped(tmp_path, name, document) == words
-
-
-@pytest.mark.parametrize("document", [[], {"added_tokens": 1}, {"added_tokens": ["one"]}])
-def test_a_malformed_tokenizer_is_refused_by_name(tmp_path, document):
-    with pytest.raises(FormatError, match="model/tokenizer") as refusal:
-        escaped(tmp_path, "tokenizer.json", document)
-    assert refusal.value.code == "cannot_load"
