@@ -76,22 +76,14 @@ def obtain(grants, **why):
     return held
 
 
-@pytest.fixture(scope="module")
-def prepared(tmp_path_factory):
-    with running_home() as (journal, view):
-        yield sealed(journal, view, tmp_path_factory.mktemp("model") / "m.gguf")
-
-
 @pytest.fixture
-def grants(prepared, monkeypatch):
-    """A home that serves under a grant on the default terms, which a person asked for."""
-    settings(prepared, "")
-    prepared.facts = SHIPPED
-    with monkeypatch.context() as patch:
-        patch.setattr(steps.GrantManager, "_predecessor", lambda _: None)
-        obtain(prepared, asked=True)
-    prepared.journal.progress.read()
-    return prepared
+def grants(tmp_path):
+    """A new home that serves under a grant on the default terms, which a person asked for."""
+    with running_home() as (journal, view):
+        manager = sealed(journal, view, tmp_path / "m.gguf")
+        obtain(manager, asked=True)
+        journal.progress.read()
+        yield manager
 
 
 def settings(grants, text):
